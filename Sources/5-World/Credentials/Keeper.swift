@@ -152,7 +152,9 @@ package final class Keeper: Doorkeeper {
       return then(.failure(.badPassword))
     }
     let strength = strength
-    work({ PasswordRecord.make(password, cost: strength.cost, passes: strength.passes) }) {
+    work {
+      PasswordRecord.make(password, cost: strength.cost, passes: strength.passes)
+    } then: {
       then($0.flatMap { $0.map { .success($0) } ?? .failure(.badPassword) })
     }
   }
@@ -164,14 +166,14 @@ package final class Keeper: Doorkeeper {
   ) {
     let entry = rights?.entry(of: user)
     let strength = strength
-    work({ () -> SecretKey? in
+    work { () -> SecretKey? in
       guard let record = entry?.password else {
         // As slow as for a user who exists, so that nobody can tell.
         _ = SecretKey(password, salt: [0], cost: strength.cost, passes: strength.passes)
         return nil
       }
       return record.key(of: password)
-    }) { result in
+    } then: { result in
       switch result {
       case .failure(let error): then(.failure(error))
       case .success(let key?):
@@ -191,7 +193,7 @@ package final class Keeper: Doorkeeper {
   }
 
   private func work<Value: Sendable>(
-    _ job: @escaping @Sendable () -> Value, _ then: @escaping (Result<Value, ClientError>) -> Void
+    _ job: @escaping @Sendable () -> Value, then: @escaping (Result<Value, ClientError>) -> Void
   ) {
     guard waiting < Limits.waiting else { return then(.failure(.tooManyPasswords)) }
     waiting += 1
