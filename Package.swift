@@ -250,7 +250,7 @@ let package = Package(
         "NetworkTypes", "VirtualIP", "GuardProtocol", "RaftCore", "Replica", "PosixStorage",
         "PeerSockets", "NodeRuntime", "Certificates", "LineOutput", "HTTPAPI", "EtcdAPI",
         "Credentials",
-      ], outside: http + concurrency + log + daemon + ["CProcess", "CHeap"], program: true),
+      ], outside: http + tls + concurrency + log + daemon + ["CProcess", "CHeap"], program: true),
     module(
       "kvctl", on: .programs,
       uses: vocabulary + [

@@ -1,5 +1,6 @@
 internal import Determinism
 internal import NetworkTypes
+internal import VirtualIP
 
 /// Who would answer for each service address: every host's kernel decides alone until when,
 /// whatever becomes of its processes.
@@ -46,4 +47,7 @@ struct SimulatedGuard {
   var busyUntil = Instant(nanoseconds: 0)
   /// What is ill on this host.
   var ill: [IPAddress] = []
+  var holds = SortedMap<IPAddress, HostHold>()
+  /// Addresses whose last hook on this host was that of a claim.
+  var hooked: [IPAddress] = []
 }

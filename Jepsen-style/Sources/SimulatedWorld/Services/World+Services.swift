@@ -42,14 +42,19 @@ extension World {
 
   func carryOut(_ deed: ServiceDeed, by node: SimulatedNode) throws(Violation) {
     let address = deed.address
+    var own = guards[node.place].holds[address] ?? HostHold()
+    defer { guards[node.place].holds[address] = own }
     switch deed.action {
     case .claim(let hold, let until):
+      own.ask(for: hold)
       guard node.clock.local(now) < until else {
+        try check(own.ended(), of: address, at: node)
         return hostSays(node, address, .refused(hold))
       }
       serviceSegment.open(address, node.place, hold, until: end(of: until, on: node))
       note("\(node.id)", "answers for \(address) as \(hold)")
       try checkServiceHolders(of: address)
+      try check(own.claimed(hold), of: address, at: node)
       hostSays(node, address, .claimed(hold))
     case .renew(let hold, let until):
       guard node.clock.local(now) < until else { return }
@@ -57,8 +62,21 @@ extension World {
       try checkServiceHolders(of: address)
     case .release(let hold):
       serviceSegment.shut(address, node.place)
+      try check(own.ended(), of: address, at: node)
       hostSays(node, address, .released(hold))
     }
+  }
+
+  /// Hooks alternate on each host, and begin with that of a claim.
+  private func check(
+    _ hook: HostHold.Hook?, of address: IPAddress, at node: SimulatedNode
+  ) throws(Violation) {
+    guard let hook else { return }
+    guard guards[node.place].hooked.contains(address) == (hook == .release) else {
+      throw Violation("\(node.id) runs the hook \(hook) of \(address) out of turn")
+    }
+    guards[node.place].hooked.removeAll { $0 == address }
+    if hook == .claim { guards[node.place].hooked.append(address) }
   }
 
   private func checkServiceHolders(of address: IPAddress) throws(Violation) {
@@ -211,11 +229,23 @@ extension World {
     note("!!", "drained: \(table.drained)")
   }
 
-  /// Nothing happens any more, so nothing moves.
+  /// Every other check fails on this host.
+  private func flapChecks(at node: SimulatedNode) throws(Violation) {
+    var verdict = HealthVerdict(HealthCheck(.program("check")))
+    _ = verdict.note(nil)
+    for number in 0..<12 {
+      if verdict.note(number % 2 == 0 ? "it flaps" : nil) {
+        for service in services { hostSays(node, service.address, .health(verdict.health)) }
+      }
+      try run(until: now + .nanoseconds(settings.electionMost.nanoseconds / 4))
+    }
+  }
+
+  /// Nothing happens any more but that a check flaps, so nothing moves.
   func checkServicesStay() throws(Violation) {
     guard swarm.services > 0, let leader, let term = leader.process?.view.term else { return }
     let before = leader.process?.replica.store.services.entries.values.map(\.hold?.number)
-    try run(until: now + settings.electionMost * 3)
+    try flapChecks(at: leader)
     guard self.leader === leader, leader.process?.view.term == term else { return }
     let after = leader.process?.replica.store.services.entries.values.map(\.hold?.number)
     guard before == after else {

@@ -21,6 +21,7 @@ extension HealthCheck.Probe: CustomStringConvertible {
     switch text[..<colon] {
     case "tcp" where slash == rest.endIndex: self = .tcp(address, port: port)
     case "http" where isPath: self = .http(address, port: port, path: path)
+    case "https" where isPath: self = .https(address, port: port, path: path)
     default: return nil
     }
   }
@@ -31,6 +32,7 @@ extension HealthCheck.Probe: CustomStringConvertible {
     else { return nil }
     var host = text[..<colon]
     if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
+    if host == "localhost" { host = "127.0.0.1" }
     guard let address = IPAddress(String(host)), address.isLoopback else { return nil }
     return (address, port)
   }
@@ -39,6 +41,7 @@ extension HealthCheck.Probe: CustomStringConvertible {
     switch self {
     case .tcp(let address, let port): "tcp://\(Self.host(address)):\(port)"
     case .http(let address, let port, let path): "http://\(Self.host(address)):\(port)\(path)"
+    case .https(let address, let port, let path): "https://\(Self.host(address)):\(port)\(path)"
     case .program(let name): "program:\(name)"
     }
   }

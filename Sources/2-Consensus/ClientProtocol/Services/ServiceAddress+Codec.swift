@@ -55,6 +55,7 @@ extension HealthCheck {
     static let tcp: UInt8 = 1
     static let http: UInt8 = 2
     static let program: UInt8 = 3
+    static let https: UInt8 = 4
   }
 
   func write(to writer: inout ByteWriter) {
@@ -63,8 +64,8 @@ extension HealthCheck {
       writer.write(Code.tcp)
       address.write(to: &writer)
       writer.write(port)
-    case .http(let address, let port, let path):
-      writer.write(Code.http)
+    case .http(let address, let port, let path), .https(let address, let port, let path):
+      if case .https = probe { writer.write(Code.https) } else { writer.write(Code.http) }
       address.write(to: &writer)
       writer.write(port)
       writer.write(text: path)
@@ -84,10 +85,12 @@ extension HealthCheck {
     case Code.tcp:
       let address = try IPAddress(from: &reader)
       self.init(.tcp(address, port: try reader.readUInt16()))
-    case Code.http:
+    case Code.http, Code.https:
       let address = try IPAddress(from: &reader)
       let port = try reader.readUInt16()
-      self.init(.http(address, port: port, path: try reader.readText(limit: Limits.name)))
+      let path = try reader.readText(limit: Limits.name)
+      let probe = code == Code.http ? Probe.http : Probe.https
+      self.init(probe(address, port, path))
     case Code.program: self.init(.program(try reader.readText(limit: Limits.name)))
     default: throw .unknown("check", value: UInt64(code))
     }

@@ -61,6 +61,8 @@ public struct HealthCheck: Hashable, Sendable {
     case tcp(IPAddress, port: UInt16)
     /// `GET path` is answered with a status from 200 to 399.
     case http(IPAddress, port: UInt16, path: String)
+    /// The same over TLS. Any certificate will do: the connection never leaves the host.
+    case https(IPAddress, port: UInt16, path: String)
     /// That program of the host's `addresses.programs` exits with 0.
     case program(String)
   }

@@ -52,7 +52,7 @@ struct ServiceReader {
     case "check":
       guard let probe = HealthCheck.Probe(try scanner.readString()) else {
         throw .expected(
-          "a check of the node itself: http://127.0.0.1:8080/health, tcp://127.0.0.1:5432 or "
+          "a check of the node itself: http(s)://127.0.0.1:8080/health, tcp://127.0.0.1:5432 or "
             + "program:NAME", at: start)
       }
       self.probe = probe

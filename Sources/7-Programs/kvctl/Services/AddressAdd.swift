@@ -8,7 +8,7 @@ struct AddressAdd: AsyncParsableCommand {
     discussion: """
       Policies: spread, evenly over the nodes that can; pool, at most one of a name on each node; \
       leader, with the cluster's leader; follow, only where the check passes.
-      A check asks the node itself: http://127.0.0.1:8080/health, tcp://127.0.0.1:5432, or \
+      A check asks the node itself: http(s)://127.0.0.1:8080/health, tcp://127.0.0.1:5432, or \
       program:NAME of the host's addresses.programs. So does a hook, which runs as \
       NAME claim|release ADDRESS SERVICE after the address came or went.
       """)

@@ -3,22 +3,20 @@ import Determinism
 import Glibc
 import NIOCore
 import NIOPosix
+import NIOSSL
 import NetworkTypes
+import VirtualIP
 
 /// Checks this node's own instance of a service, again and again. On the node's event loop.
 ///
-/// The first result counts at once; after that it takes `rise` successes in a row, or `fall`
-/// failures, to change the verdict. A check that hangs has failed.
+/// A check that hangs has failed.
 final class HealthChecker {
-  /// Nil: no check has ended yet. Empty: healthy; else what is wrong.
-  private(set) var fault: String?
+  private(set) var verdict: HealthVerdict
 
   private let check: HealthCheck
   private let programs: String?
   private let loop: any EventLoop
   private let changed: () -> Void
-  /// Results in a row that contradict the verdict.
-  private var doubts = 0
   /// Names the check under way, so that a late answer of an earlier one counts for nothing.
   private var run = 0
   private var isRunning = false
@@ -34,6 +32,7 @@ final class HealthChecker {
     _ check: HealthCheck, programs: String?, on loop: any EventLoop, changed: @escaping () -> Void
   ) {
     self.check = check
+    verdict = HealthVerdict(check)
     self.programs = programs
     self.loop = loop
     self.changed = changed
@@ -47,7 +46,7 @@ final class HealthChecker {
     later(check.timeout) { $0.ended(run, "no answer within \(self.check.timeout.milliseconds) ms") }
     switch check.probe {
     case .tcp(let address, let port): connect("\(address)", port, asking: nil)
-    case .http(let address, let port, let path):
+    case .http(let address, let port, let path), .https(let address, let port, let path):
       let host = address.family == .v6 ? "[\(address)]:\(port)" : "\(address):\(port)"
       connect(
         "\(address)", port,
@@ -81,24 +80,19 @@ final class HealthChecker {
   private func ended(_ run: Int, _ reason: String?) {
     guard run == self.run, isRunning, !isStopped else { return }
     cleanUp()
-    judge(reason)
+    if verdict.note(reason) { changed() }
     later(check.interval) { $0.start() }
   }
 
-  private func judge(_ reason: String?) {
-    let isHealthy = fault.map(\.isEmpty)
-    guard isHealthy != (reason == nil) else {
-      doubts = 0
-      return
-    }
-    doubts += 1
-    guard isHealthy == nil || doubts >= (reason == nil ? check.rise : check.fall) else { return }
-    doubts = 0
-    fault = reason ?? ""
-    changed()
-  }
-
   // MARK: Connections
+
+  /// Trusts everybody: a service's certificate seldom names the loopback address.
+  private static let encryption = Result {
+    var configuration = TLSConfiguration.makeClientConfiguration()
+    configuration.certificateVerification = .none
+    configuration.trustRoots = .certificates([])
+    return try NIOSSLContext(configuration: configuration)
+  }
 
   private func connect(_ host: String, _ port: UInt16, asking request: String?) {
     let run = run
@@ -109,6 +103,10 @@ final class HealthChecker {
     ClientBootstrap(group: loop)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
+          if case .https = this.value.check.probe {
+            try channel.pipeline.syncOperations.addHandler(
+              NIOSSLClientHandler(context: Self.encryption.get(), serverHostname: nil))
+          }
           let reader = StatusReader { this.value.ended(run, $0) }
           if request != nil { try channel.pipeline.syncOperations.addHandler(reader) }
         }

@@ -34,9 +34,7 @@ final class HostedAddress {
   private var pause = BackOff(from: .milliseconds(50), to: .seconds(2))
   private var dice = Dice(seed: UInt64.random(in: .min ... .max))
   private var redial: Scheduled<Void>?
-  /// The hold that was asked for, and not let go.
-  private var hold: UInt64?
-  private var isHeld = false
+  private var hold = HostHold()
   private var isRetired = false
   private var isStopped = false
 
@@ -95,7 +93,7 @@ final class HostedAddress {
   }
 
   private func leaveIfDone() {
-    guard isRetired, hold == nil else { return }
+    guard isRetired, hold.number == nil else { return }
     stop()
     ended()
   }
@@ -139,7 +137,7 @@ final class HostedAddress {
   private func guardEnded(_ reason: String, redialing: Bool) {
     link?.hangUp()
     link = nil
-    if hold != nil {
+    if hold.number != nil {
       gone()
       tell(.guardGone)
     }
@@ -164,13 +162,12 @@ final class HostedAddress {
       pause.slowDown()
       survey()
     case .claimed(let number):
-      guard hold == number.number else { return }
-      isHeld = true
+      guard hold.number == number.number else { return }
       setting.log.notice("holds \(service.address) (\(service.name))")
-      runHook("claim")
+      if let hook = hold.claimed(number.number) { run(hook) }
       tell(.claimed(number.number))
     case .refused(let number, let reason):
-      guard hold == number.number else { return }
+      guard hold.number == number.number else { return }
       refused(AddressRefusal(reason))
       gone()
       tell(.refused(number.number))
@@ -179,7 +176,7 @@ final class HostedAddress {
       tell(.released(number.number))
       leaveIfDone()
     case .lost(let number, let loss):
-      guard hold == number.number else { return }
+      guard hold.number == number.number else { return }
       setting.log.error("lost \(service.address): \(loss)")
       gone()
       tell(.refused(number.number))
@@ -193,21 +190,18 @@ final class HostedAddress {
   }
 
   private func gone() {
-    if isHeld {
-      setting.log.notice("has let go of \(service.address) (\(service.name))")
-      runHook("release")
-    }
-    hold = nil
-    isHeld = false
+    guard let hook = hold.ended() else { return }
+    setting.log.notice("has let go of \(service.address) (\(service.name))")
+    run(hook)
   }
 
-  private func runHook(_ verb: String) {
+  private func run(_ verb: HostHold.Hook) {
     guard let hook = service.hook else { return }
     guard let programs = setting.programs else {
       return setting.log.error(
         "hook: this host has no addresses.programs, where \(hook) would be")
     }
-    hooks.run("\(programs)/\(hook)", [verb, "\(service.address)", service.name])
+    hooks.run("\(programs)/\(hook)", [verb.rawValue, "\(service.address)", service.name])
   }
 
   /// What this host cannot do now another may: it offers itself again after a while.
@@ -229,8 +223,7 @@ final class HostedAddress {
     if !isReady { obstacle = complaint }
     if let obstacle { return tell(.health(ServiceHealth(.unable, obstacle))) }
     guard let checker else { return tell(.health(ServiceHealth(.healthy))) }
-    guard let fault = checker.fault else { return tell(.health(nil)) }
-    tell(.health(fault.isEmpty ? ServiceHealth(.healthy) : ServiceHealth(.failing, fault)))
+    tell(.health(checker.verdict.health))
   }
 
   // MARK: What the policy wants
@@ -238,10 +231,10 @@ final class HostedAddress {
   func perform(_ action: ServiceAction) {
     switch action {
     case .claim(let number, let until):
-      hold = number
+      hold.ask(for: number)
       leaveWill()
       guard let link, isReady, link.send(.claim(Term(number), until: until)) else {
-        hold = nil
+        gone()
         return tell(.refused(number))
       }
     case .renew(let number, let until):
@@ -256,7 +249,7 @@ final class HostedAddress {
   /// What the guard tells the peers when this process is gone, so that nobody need wait for the end
   /// of the sublease.
   func leaveWill() {
-    guard let hold else { return }
+    guard let hold = hold.number else { return }
     _ = link?.send(
       .lastWill(heirs.word(.holdReleased(hold))),
       passing: Array(heirs.sockets().prefix(GuardProtocol.Limits.willSockets)))
