@@ -27,6 +27,7 @@ public import Determinism
 /// | lease reads | on no node, on all, on some of them, where clocks keep the bound they stand on |
 /// | large requests | in one seed of eight: 100 puts, or all of 400 keys, in one command |
 /// | levels | mostly the newest from the start; the first for good, or raised on the way |
+/// | users | none, or some whose rights change all the time |
 /// | clients | 4-16 with retries, timeouts, unknown outcomes, sessions |
 public struct Swarm: Hashable, Sendable {
   public var nodes: Int
@@ -163,8 +164,7 @@ public struct Swarm: Hashable, Sendable {
     let some = [0, 0, 2, 6].pick(&aside) as UInt64
     // Their guards die and operators drain nodes: nothing for a calm world.
     services = hasGuards && levels == .newest && profile != .calm ? Int(some) : 0
-    // No seed draws them yet.
-    hasUsers = false
+    hasUsers = levels == .newest && profile != .calm && aside.chance(1, in: 4)
   }
 
   /// What two clocks may differ by for a lease to hold: a part in a hundred.
