@@ -89,4 +89,19 @@ struct LockRequestTests {
     }
     #expect(error.code == .leaseNotFound && error.retryable)
   }
+
+  @Test("who waits for a semaphore is woken by whichever holder leaves", arguments: 0..<3)
+  func anyHolder(leaving: Int) throws {
+    var cluster = Cluster()
+    var requests = Array(repeating: request(3), count: 4)
+    let steps = requests.indices.map { cluster.run(&requests[$0], from: requests[$0].begin()) }
+    guard case .wait(.awaitChange(let query, let after)) = steps[3] else {
+      Issue.record("\(steps[3])")
+      return
+    }
+    _ = cluster.ask(try #require(requests[leaving].surrender))
+    let news = try cluster.store.changes(
+      after: WatchPosition(after), WatchQuery(range: query.range))
+    #expect(news.revisions.count == 1)
+  }
 }

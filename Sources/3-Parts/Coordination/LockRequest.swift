@@ -12,7 +12,7 @@ package struct LockRequest: Sendable {
   package enum Step: Hashable, Sendable {
     /// Ask, and come back with the answer.
     case ask(ClientRequest)
-    /// Wait until that key has changed; keep the lease alive meanwhile.
+    /// Wait until one of these keys has changed; keep the lease alive meanwhile.
     case wait(ClientRequest)
     case granted(Grant)
     case failed(ClientError)
@@ -112,7 +112,7 @@ package struct LockRequest: Sendable {
       return .ask(queue(as: view.id))
     case (.queueing, .transaction(let done)), (.looking, .transaction(let done)):
       guard case .range(let range)? = done.steps.last else { return .failed(.strangeAnswer) }
-      return judge(range.items)
+      return judge(range.items, at: result.revision)
     case (.taking, .renewed(let times)):
       guard let lease, let place, let time = times.first, time > 0 else {
         return .failed(.leaseEnded)
@@ -146,7 +146,7 @@ package struct LockRequest: Sendable {
   }
 
   /// Whose turn it is, given everybody who stands there.
-  private mutating func judge(_ items: [KeyValue]) -> Step {
+  private mutating func judge(_ items: [KeyValue], at revision: Revision) -> Step {
     let line = LockQueue(name, items)
     let queue = line.places
     guard let lease, let own = queue.firstIndex(where: { $0.lease == lease }) else {
@@ -165,9 +165,11 @@ package struct LockRequest: Sendable {
       stage = .taking
       return .ask(.lease(.renew([lease])))
     }
-    let before = queue[own - slots]
-    return .wait(
-      .awaitChange(RangeQuery(range: .key(before.key)), after: before.modRevision))
+    // Its turn cannot come before one of these has gone, and any of them may go first.
+    let keys = queue[own - slots..<own].map(\.key).sorted { $0.lexicographicallyPrecedes($1) }
+    let range: KeyRange =
+      slots == 1 ? .key(keys[0]) : KeyRange(start: keys[0], end: .before(keys[slots - 1] + [0]))
+    return .wait(.awaitChange(RangeQuery(range: range), after: revision))
   }
 }
 
