@@ -97,4 +97,18 @@ struct ResumingTests {
     }
     #expect(given.count == 120 && Set(given).count == 120 && given.allSatisfy { $0 < 1 << 53 })
   }
+
+  @Test("a command raises revisions, never lowers them, and who watched from before is told")
+  func raised() throws {
+    var store = sample()
+    let before = store.revision
+    #expect(store.raise(to: Revision(3)).revision == before)
+    #expect(store.raise(to: Revision(.max)).outcome == .refused(.futureRevision(current: before)))
+    #expect(store.raise(to: Revision(5000)).revision == Revision(5000))
+    #expect(store.put("k1", "new").revision == Revision(5001))
+    #expect(throws: StoreRefusal.self) {
+      try store.changes(after: WatchPosition(before), WatchQuery(range: .all))
+    }
+    #expect(try store.restored().stateHash == store.stateHash)
+  }
 }

@@ -25,6 +25,7 @@ extension Command: BinaryCoded {
     static let putFor: UInt8 = 9
     static let release: UInt8 = 10
     static let rights: UInt8 = 11
+    static let raiseRevision: UInt8 = 12
     static let service: UInt8 = 32
   }
 
@@ -33,7 +34,7 @@ extension Command: BinaryCoded {
     case .put(let put): 18 + put.encodedSize
     case .delete(let delete): 19 + delete.range.encodedSize
     case .transaction(let transaction): 18 + transaction.encodedSize
-    case .compact, .session: 27
+    case .compact, .raiseRevision, .session: 27
     case .lease(let operation): 18 + operation.encodedSize
     case .release(let lock): 30 + lock.name.count
     case .putFor(let put, _): 26 + put.encodedSize
@@ -70,6 +71,9 @@ extension Command: BinaryCoded {
       transaction.write(to: &writer)
     case .compact(let revision):
       writer.write(Code.compact)
+      writer.write(revision.number)
+    case .raiseRevision(let revision):
+      writer.write(Code.raiseRevision)
       writer.write(revision.number)
     case .session(let operation):
       writer.write(Code.session)
@@ -139,6 +143,7 @@ extension Command: BinaryCoded {
       var budget = Limits.steps
       return .transaction(try Transaction(from: &reader, nesting: 1, budget: &budget))
     case Code.compact: return .compact(Revision(try reader.readUInt64()))
+    case Code.raiseRevision: return .raiseRevision(Revision(try reader.readUInt64()))
     case Code.session: return .session(try SessionOperation(from: &reader))
     case Code.lease: return .lease(try LeaseOperation(from: &reader))
     case Code.release: return .release(try LockGuard(from: &reader))

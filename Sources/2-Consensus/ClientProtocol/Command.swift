@@ -39,7 +39,7 @@ public struct Command: Hashable, Sendable {
   /// From which level on members know what it says.
   public var level: Level {
     switch operation {
-    case .rights: return Level(3)
+    case .rights, .raiseRevision: return Level(3)
     case _ where caller != nil: return Level(3)
     case .put, .delete, .transaction, .compact, .session:
       return key != nil || lock != nil ? Level(2) : .first
@@ -54,6 +54,9 @@ public struct Command: Hashable, Sendable {
     case transaction(Transaction)
     /// Forget the history before this revision.
     case compact(Revision)
+    /// Revisions go on behind this one, unless they are further already; what lies before it counts
+    /// as compacted then. For clients that remember the revisions of another store.
+    case raiseRevision(Revision)
     case session(SessionOperation)
     case lease(LeaseOperation)
     /// Puts a key with a lease of its own, of so many milliseconds, that nobody renews.

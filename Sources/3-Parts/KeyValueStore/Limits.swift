@@ -61,6 +61,8 @@ enum Limits {
   static let revisionsPerSecond: UInt64 = 1_000_000
   /// How far a state goes on that is ahead of the clock: eleven days of as many.
   static let revisionLeap: UInt64 = 1_000_000_000_000
+  /// The highest revision that a command may raise the store to: as many again stay below 2^53.
+  static let raisedRevision: UInt64 = 1 << 52
   /// Service addresses of a cluster, and nodes that hold none of them for the time being. See
   /// docs/ADDRESSES.md.
   static let services = 256

@@ -159,6 +159,7 @@ public struct Store: Sendable {
     case .delete(let delete): return execute(delete, at: next)
     case .transaction(let transaction): return execute(transaction, at: next)
     case .compact(let revision): return compact(to: revision)
+    case .raiseRevision(let revision): return raise(to: revision)
     case .session(let operation):
       return result(
         contents.sessions.apply(

@@ -31,5 +31,7 @@ public struct ClientConfiguration: Sendable {
   }
 
   /// The header that says as whom is asked; nil: nobody says it.
-  var authorization: String? { (credentials ?? .ofProcess)?.authorization }
+  var authorization: String? { (credentials ?? (isForeign ? nil : .ofProcess))?.authorization }
+  /// The endpoints are another system's, which must not learn this process's password.
+  var isForeign = false
 }

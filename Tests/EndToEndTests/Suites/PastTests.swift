@@ -38,6 +38,8 @@ extension EndToEnd {
           #expect(copied.output.hasPrefix("copied 1,201 keys"), "\(copied.errors)")
           #expect(try await cluster.client.get("k1199")?.valueText == "1199")
           #expect(try await cluster.client.get("leased")?.lease == lease)
+          let last = try await source.client.put("k0", "there").revision
+          #expect(try #require(try await cluster.client.get("k0")).modRevision > last)
         }
       }
     }

@@ -120,7 +120,7 @@ private enum Need {
     case .lease(.grant), .session, .settle, .compact(Revision(0)): return lock
     // The places of a lock; the simulator's have one key a lease.
     case .release(let guarded): return lock + [.write(guarded.places)]
-    case .lease(.pass), .compact, .service, .rights: return lock + [.everything]
+    case .lease(.pass), .compact, .raiseRevision, .service, .rights: return lock + [.everything]
     }
   }
 

@@ -107,6 +107,7 @@ struct ReferenceStore {
       return result(
         .deleted(count: UInt64(removed.count), previous: delete.wantsPrevious ? removed : []))
     case .transaction(let transaction): return execute(transaction, next)
+    case .raiseRevision: preconditionFailure("no simulated client asks that")
     case .compact(let wanted):
       guard wanted.number <= revision else {
         return refused(.futureRevision(current: Revision(revision)))

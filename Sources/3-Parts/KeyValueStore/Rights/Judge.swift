@@ -54,7 +54,7 @@ struct Judge {
       if let place = state.place(of: lock), place.info.hasLease { try write(LeaseID(place.lease)) }
     // They belong to who made them, which is seen where they are looked up.
     case .session, .settle, Command.Operation.timePasses: break
-    case .compact, .service, .rights: throw .forbidden(.everything)
+    case .compact, .raiseRevision, .service, .rights: throw .forbidden(.everything)
     }
   }
 

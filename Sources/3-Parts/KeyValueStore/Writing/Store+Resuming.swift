@@ -22,4 +22,16 @@ extension Store {
     contents.revision = Revision(first > present ? first : isTooLarge ? present : later)
     contents.compacted = contents.revision
   }
+
+  /// The same in a cluster that runs, for revisions that another store gave out.
+  mutating func raise(to revision: Revision) -> CommandResult {
+    guard revision.number <= Limits.raisedRevision else {
+      return result(.refused(.futureRevision(current: contents.revision)))
+    }
+    if revision > contents.revision {
+      contents.revision = revision
+      contents.compacted = revision
+    }
+    return result(.compacted)
+  }
 }

@@ -17,6 +17,18 @@ enum TransactionRoutes {
       }
       return .ask(request.command(.compact(Revision(revision))), .compacted)
     },
+    Route(
+      .post, "/v1/revision",
+      """
+      `{"revision":5000000}`: revisions go on behind that one, 2^52 at most, and all history is \
+      given up; nothing happens if they are further already
+      """
+    ) { request, _ throws(ClientError) in
+      guard let revision = try request.number("revision") else {
+        throw .badRequest("the body must be {\"revision\":R}")
+      }
+      return .ask(request.command(.raiseRevision(Revision(revision))), .compacted)
+    },
   ]
 }
 

@@ -25,9 +25,12 @@ package struct EtcdSource: Sendable {
   private let client: KeyValueClient
   private let endpoint: Endpoint
 
-  package init(_ endpoint: Endpoint, deadline: Duration) {
+  package init(_ endpoint: Endpoint, deadline: Duration, encryption: ClientEncryption = .init()) {
     self.endpoint = endpoint
-    client = KeyValueClient(ClientConfiguration(endpoints: [endpoint], deadline: deadline))
+    var configuration = ClientConfiguration(endpoints: [endpoint], deadline: deadline)
+    configuration.encryption = encryption
+    configuration.isForeign = true
+    client = KeyValueClient(configuration)
   }
 
   /// Keys from `start` on, as they were at a revision.

@@ -45,4 +45,11 @@ extension KeyValueClient {
     // Compacting twice at one revision is the same as once.
     try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyFault) in }
   }
+
+  /// Lets revisions go on behind this one; the history before it is given up.
+  package func raiseRevision(to revision: Revision) async throws(ClientError) {
+    let body = Array(#"{"revision":\#(revision.number)}"#.utf8)
+    let request = HTTPRequest(.post, "/v1/revision", body: body[...])
+    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyFault) in }
+  }
 }

@@ -10,7 +10,7 @@ struct ImportCommand: AsyncParsableCommand {
 
       --from-etcd copies every key of an etcd, with its lease. With --follow it goes on with what \
       changes there, until Ctrl-C: stop the clients, then this, and start them here. Keys that are \
-      only here stay.
+      only here stay. Revisions go on far above etcd's, which ends the history that is here.
       """)
 
   @Option(
@@ -18,6 +18,12 @@ struct ImportCommand: AsyncParsableCommand {
   var fromEtcd: String?
   @Flag(help: "Go on with every change there, until Ctrl-C.")
   var follow = false
+  @Option(help: ArgumentHelp("Who has signed etcd's certificate.", valueName: "file"))
+  var etcdCacert: String?
+  @Option(help: ArgumentHelp("The certificate to show to etcd.", valueName: "file"))
+  var etcdCert: String?
+  @Option(help: ArgumentHelp("The key to it.", valueName: "file"))
+  var etcdKey: String?
   @OptionGroup var load: LoadCommand
 
   func validate() throws {
@@ -25,9 +31,8 @@ struct ImportCommand: AsyncParsableCommand {
       guard !follow else { throw ValidationError("--follow goes with --from-etcd.") }
       return
     }
-    guard !fromEtcd.hasPrefix("https:") else {
-      throw ValidationError(
-        "--from-etcd speaks no TLS: etcdctl make-mirror copies such a cluster (docs/ETCD.md).")
+    guard (etcdCert == nil) == (etcdKey == nil) else {
+      throw ValidationError("--etcd-cert and --etcd-key belong together: give both.")
     }
     guard Endpoint(fromEtcd) != nil else {
       throw ValidationError("--from-etcd takes an address and a port, as 10.0.0.1:2379.")
@@ -46,17 +51,36 @@ struct ImportCommand: AsyncParsableCommand {
       throw CommandFailure("\(endpoint) is the cluster that the keys go to", status: .usage)
     }
     let client = KeyValueClient(
-      ClientConfiguration(endpoints: places, deadline: load.timeout.duration))
+      ClientConfiguration(toward: places, deadline: load.timeout.duration))
     // It answers, before anything is asked of the other one.
     _ = try await client.status()
-    let source = EtcdSource(endpoint, deadline: .seconds(5))
-    guard (try? await source.page(from: [0], at: 0, limit: 1)) != nil else {
-      throw CommandFailure(
-        "no etcd answers at \(endpoint); it must be 3.4 or newer, and not want TLS or a password",
-        status: .unavailable)
-    }
+    let (source, revision) = try await open(endpoint)
+    try await client.raiseRevision(to: Self.revision(above: revision))
     Interruption.watch()
     try await copy(source, CopiedLeases(source, client), client)
+  }
+
+  /// A round number, and so far ahead that etcd does not get there while it is followed.
+  private static func revision(above etcds: UInt64) -> Revision {
+    let step: UInt64 = 10_000_000_000
+    return Revision((min(etcds, .max / 2) / step + 2) * step)
+  }
+
+  /// The etcd, once it has answered, and its newest revision.
+  private func open(_ endpoint: Endpoint) async throws -> (EtcdSource, UInt64) {
+    var endpoint = endpoint
+    if etcdCacert != nil || etcdCert != nil { endpoint.isSecure = true }
+    let encryption = ClientEncryption(
+      authority: try etcdCacert.map(Dialing.text), certificate: try etcdCert.map(Dialing.text),
+      key: try etcdKey.map(Dialing.text))
+    let source = EtcdSource(endpoint, deadline: .seconds(5), encryption: encryption)
+    do throws(ClientError) {
+      return (source, try await source.page(from: [0], at: 0, limit: 1).revision)
+    } catch {
+      throw CommandFailure(
+        "no etcd answers at \(endpoint): \(error.message). It must be 3.4 or newer and want no "
+          + "password; for TLS give --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable)
+    }
   }
 
   private func copy(

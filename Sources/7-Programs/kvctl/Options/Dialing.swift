@@ -44,7 +44,7 @@ enum Dialing {
         key: try key.map(text)))
   }
 
-  private static func text(_ path: String) throws(CommandFailure) -> String {
+  static func text(_ path: String) throws(CommandFailure) -> String {
     var input = try TextInput(path)
     return String(decoding: try input.readAll(limit: 1 << 20), as: UTF8.self)
   }

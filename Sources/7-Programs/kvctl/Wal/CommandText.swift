@@ -11,6 +11,7 @@ enum CommandText {
     case .transaction(let transaction):
       return "transaction of \(transaction.compare.count) comparisons, "
         + "\(transaction.success.count) and \(transaction.failure.count) steps"
+    case .raiseRevision(let revision): return "raise the revision to \(revision.number)"
     case .compact(let revision): return "compact before \(revision.number)"
     case .session: return "session"
     case .lease: return "lease"

@@ -94,6 +94,7 @@ extension Command.Operation {
     case .delete(let delete): Deed(words: "delete", keys: delete.range.ends)
     case .add(let addition): Deed(words: "add", keys: [addition.key])
     case .transaction(let transaction): Deed(words: "transaction", keys: transaction.written)
+    case .raiseRevision: Deed(words: "raise the revision")
     case .compact: Deed(words: "compact")
     case .lease(.revoke): Deed(words: "end a lease")
     // They come all the time, and change no key.
