@@ -249,14 +249,14 @@ let package = Package(
         "PeerProtocol",
         "NetworkTypes", "VirtualIP", "GuardProtocol", "RaftCore", "Replica", "PosixStorage",
         "PeerSockets", "NodeRuntime", "Certificates", "LineOutput", "HTTPAPI", "EtcdAPI",
-        "Credentials",
+        "Credentials", "LinuxNetwork",
       ], outside: http + tls + concurrency + log + daemon + ["CProcess", "CHeap"], program: true),
     module(
       "kvctl", on: .programs,
       uses: vocabulary + [
         "ClientProtocol", "EntryFormat", "JSONText", "NetworkTypes", "GuardProtocol",
         "WriteAheadLog", "KeyValueStore", "Replica", "PosixStorage", "LinuxNetwork",
-        "Certificates", "KeyValueClient",
+        "Certificates", "Credentials", "KeyValueClient",
       ], outside: arguments + http + system + ["CProcess"], program: true),
     module(
       "vipguard", on: .programs,

@@ -1,4 +1,4 @@
-internal import BinaryCodec
+public import BinaryCodec
 internal import Determinism
 public import RaftTypes
 
@@ -9,10 +9,11 @@ extension WriteAheadLog {
   /// For a new cluster the directory must be empty; a node that joins may have other files in it,
   /// such as its configuration or a file system's `lost+found`.
   /// - Parameter level: where a new cluster begins; the same on all its disks.
+  /// - Parameter command: the first of a new cluster, likewise.
   /// - Precondition: `genesis` is entry 1 of term 0 with this cluster.
   public static func format(
     _ files: Files, _ identity: DiskIdentity, genesis: Entry?, level: Level = .first,
-    _ options: LogOptions = LogOptions()
+    command: Bytes? = nil, _ options: LogOptions = LogOptions()
   ) throws(LogFault) {
     if let genesis {
       guard case .genesis(identity.cluster, _) = genesis.payload,
@@ -21,8 +22,12 @@ extension WriteAheadLog {
     }
     try refuseData(files, orAnything: genesis != nil)
     try begin(files, identity)
-    try finish(
-      files, identity, base: .origin, genesis.map { founding($0, level) } ?? [], options)
+    var entries = genesis.map { founding($0, level) } ?? []
+    if let command, let last = entries.last {
+      let next = LogPosition(term: last.term, index: last.index.next)
+      entries.append(Entry(position: next, logTime: last.logTime, payload: .command(command)))
+    }
+    try finish(files, identity, base: .origin, entries, options)
   }
 
   /// What every disk of a new cluster begins with.

@@ -1,5 +1,5 @@
-internal import BinaryCodec
-internal import ClientProtocol
+package import BinaryCodec
+package import ClientProtocol
 internal import Crypto
 internal import CryptoExtras
 internal import FoundationEssentials
@@ -32,7 +32,11 @@ struct SecretKey: Sendable {
 }
 
 extension PasswordRecord {
-  /// Of a new password.
+  /// Of a new password, in the usual strength. Takes some 0.2 s.
+  package static func make(_ password: Bytes) -> PasswordRecord? {
+    make(password, cost: Limits.cost, passes: Limits.passes)
+  }
+
   static func make(_ password: Bytes, cost: UInt8, passes: UInt8) -> PasswordRecord? {
     var random = SystemRandomNumberGenerator()
     let salt = (0..<16).map { _ in UInt8.random(in: 0...255, using: &random) }[...]

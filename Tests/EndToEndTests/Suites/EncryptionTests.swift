@@ -105,6 +105,23 @@ extension EndToEnd {
         #expect(ended.code == 0)
       }
     }
+
+    @Test("cluster up --secure makes a cluster that only root gets into, also after a restart")
+    func closed() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let up = try await cluster.kvctl(["cluster", "up", "--secure", "--detach"] + cluster.layout)
+        _ = try await cluster.kvctl(["cluster", "down", "--data", cluster.data])
+        #expect(up.code == 0, "\(up.errors)")
+        try cluster.start(1)
+        let nobody = try cluster.encryptedClient()
+        let refusal = await #expect(throws: ClientError.self) { try await nobody.put("a", "1") }
+        #expect(refusal?.code == .unauthenticated)
+        let password = Folder.text(cluster.data + "/root-password").dropLast()
+        let put = try await cluster.ctl("put", "a", "1", "--user", "root:\(password)")
+        #expect(put.code == 0, "\(put.errors)")
+        #expect(try await cluster.ctl("put", "a", "2", "--user", "root:wrong").code != 0)
+      }
+    }
   }
 }
 

@@ -24,6 +24,8 @@ struct ClusterCreation {
   let nodes: [NodeFile]
   /// Nil: connections are plain.
   var authority: Authority?
+  /// Whether users must sign in, from the first entries of the log on.
+  var isClosed = false
 
   /// What DIR holds now.
   enum Ground: Equatable {
@@ -37,6 +39,8 @@ struct ClusterCreation {
   /// Throws, having touched nothing, unless DIR is free.
   func run() throws(CommandFailure) {
     let (cluster, members, genesis) = birth()
+    let password = isClosed ? RootPassword.draw() : nil
+    let closing = try password.map(RootPassword.closing)
     try run(epoch: cluster.epoch) { (file, place) throws(CommandFailure) in
       guard let member = members.first(where: { $0.id.number == file.id }) else {
         preconditionFailure("ClusterCreation: node \(file.id) is no member")
@@ -44,11 +48,12 @@ struct ClusterCreation {
       let identity = DiskIdentity(
         cluster: cluster, node: member.id, incarnation: member.incarnation)
       do throws(LogFault) {
-        try WriteAheadLog.format(place, identity, genesis: genesis, level: .newest)
+        try WriteAheadLog.format(place, identity, genesis: genesis, level: .newest, command: closing)
       } catch {
         throw CommandFailure("cannot format \(directory)/n\(file.id): \(error)")
       }
     }
+    if let password { try RootPassword(in: directory).write(password) }
   }
 
   /// The same, for directories that `format` fills.

@@ -16,7 +16,7 @@ struct ClusterInit: AsyncParsableCommand {
   @OptionGroup var layout: LayoutOptions
   @Option(
     help: ArgumentHelp(
-      "Begins an encrypted cluster of several machines: how the others reach this one.",
+      "Begins an encrypted, closed cluster of several machines: how the others reach this one.",
       valueName: "address"))
   var machine: String?
   @Option(help: "With --machine: how many machines there will be.")
@@ -42,10 +42,12 @@ struct ClusterInit: AsyncParsableCommand {
     let files = machine.map { [NodeFile(1, on: $0)] } ?? layout.files
     let isSecure = secure || machine != nil
     let creation = ClusterCreation(
-      directory: directory, nodes: files, authority: isSecure ? try .made() : nil)
+      directory: directory, nodes: files, authority: isSecure ? try .made() : nil,
+      isClosed: machine != nil)
     try creation.run()
     var printer = Printer()
     try printer.line("created a cluster of \(creation.nodes.count) in \(directory)")
+    for line in RootPassword(in: directory).hint { try printer.line(line) }
     if machine == nil {
       try printer.line("start it:  kvctl cluster up --data \(place.data)")
     } else {

@@ -55,21 +55,18 @@ struct ClusterUp: AsyncParsableCommand {
       try DirectoryRemoval.remove(directory)
     }
     let cluster = try await existingOrNew(directory)
-    let security = ClusterSecurity(directory)
-    security.signIn()
     if let node, empty { return try await startEmpty(cluster.emptyNode(node), program) }
     var start = ClusterStart(cluster, kvnode: program)
     if let node { return try await startOne(cluster.node(node), &start) }
     do {
       try await start.start(cluster.nodes)
       try await start.waitUntilServing()
-      if secure { try await security.close(cluster) }
     } catch {
       // What was started for a cluster that does not serve is of no use to anybody.
       await start.undo()
       throw error
     }
-    try greet(cluster, security.hint)
+    try greet(cluster, RootPassword(in: directory).hint)
     guard !start.children.isEmpty else {
       Terminal.write("every node ran already\n", to: .error)
       return
@@ -94,7 +91,8 @@ struct ClusterUp: AsyncParsableCommand {
         "\(directory) holds no cluster: start it without --node first", status: .usage)
     }
     let creation = ClusterCreation(
-      directory: directory, nodes: layout.files, authority: secure ? try .made() : nil)
+      directory: directory, nodes: layout.files, authority: secure ? try .made() : nil,
+      isClosed: secure)
     try creation.refuseUnlessFree()
     try await AddressCheck.beforeCreation(creation.nodes)
     try creation.run()

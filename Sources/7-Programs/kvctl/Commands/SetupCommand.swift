@@ -3,6 +3,8 @@ internal import Certificates
 internal import FoundationEssentials
 internal import Glibc
 internal import KeyValueClient
+internal import LinuxNetwork
+internal import NetworkTypes
 internal import RaftTypes
 
 /// From an installed package to a node that serves.
@@ -10,12 +12,10 @@ struct SetupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "setup", abstract: "Makes this machine a node of a cluster, new or running.",
     discussion: """
-      As root, once on each machine: kvctl setup --host 10.0.0.1 on the first, then \
-      kvctl setup --host 10.0.0.2 --join 10.0.0.1 on the next ones. Writes the node's number, \
-      directory and addresses into its configuration and starts its service; a node that joins \
-      gets the next free number. With --secure the first one encrypts the cluster's connections, \
-      and prints the token that goes behind --join. Where a node has data already, nothing is \
-      changed.
+      As root, once on each machine: kvctl setup --host 10.0.0.1 on the first, which prints the \
+      lines for the next ones. Writes the node's number, directory and addresses into its \
+      configuration and starts its service. A new cluster is encrypted, and users must sign in. \
+      Where a node has data already, nothing is changed.
       """)
 
   @Option(
@@ -26,8 +26,13 @@ struct SetupCommand: AsyncParsableCommand {
       "A node of the cluster to join, or a token of it; without it a new cluster begins.",
       valueName: "address"))
   var join: String?
-  @Flag(help: "The new cluster encrypts its connections.")
-  var secure = false
+  @Option(
+    help: ArgumentHelp(
+      "A free address of this network, which follows the leader; the same on each machine.",
+      valueName: "address"))
+  var vip: String?
+  @Flag(help: "The new cluster encrypts nothing, and answers everybody.")
+  var plain = false
   @Option(help: ArgumentHelp("Where clients are answered.", valueName: "port"))
   var clientPort: UInt16 = 7379
   @Option(help: ArgumentHelp("Where the other nodes are answered.", valueName: "port"))
@@ -44,8 +49,8 @@ struct SetupCommand: AsyncParsableCommand {
     guard Endpoint("\(client)") != nil, Endpoint(host) == nil else {
       throw ValidationError("--host is an address or a name, without a port.")
     }
-    guard !secure || join == nil else {
-      throw ValidationError("--secure is for a new cluster: one that is joined encrypts or not.")
+    guard !plain || join == nil else {
+      throw ValidationError("--plain is for a new cluster: one that is joined encrypts or not.")
     }
   }
 
@@ -69,24 +74,27 @@ struct SetupCommand: AsyncParsableCommand {
     let file = file(1, in: directory)
     let text = try revised(file)
     // The cluster first: a configuration alone would make this machine wait for one.
-    let authority = secure ? try Authority.made() : nil
-    try ClusterCreation(directory: directory, nodes: [file], authority: authority).run()
+    try ClusterCreation(
+      directory: directory, nodes: [file], authority: plain ? nil : try .made(), isClosed: !plain
+    ).run()
     try ClusterCreation.write(text, to: config)
     try await start(file)
-    let entry =
-      try secure
-      ? CertificateFolder(in: "\(directory)/n1").makeToken(for: 2, at: "\(client)", Date()).text
-      : host
-    try say(
-      [
-        "this machine is node 1 of a new cluster",
-        "the next one:  kvctl setup --host ADDRESS --join \(entry)",
-      ] + (secure ? ["each further one:  kvctl member token --data \(directory)"] : []))
+    let folder = CertificateFolder(in: "\(directory)/n1")
+    let entries =
+      try plain
+      ? ["\(client)"] : [2, 3].map { try folder.makeToken(for: $0, at: "\(client)", Date()).text }
+    let command = "  kvctl setup --host ADDRESS" + (vip.map { " --vip \($0)" } ?? "")
+    try say(["this machine is node 1 of a new cluster"] + RootPassword(in: directory).hint)
+    try say(["on the next machines:"] + entries.map { "\(command) --join \($0)" })
+    guard !plain else { return }
+    try say(["each works once, within an hour; kvctl member token --data \(directory) makes more"])
   }
 
   /// The token says which node this one becomes. A setup that was interrupted is repeated with
   /// another token for the same number.
   private func enter(with token: JoinToken, in directory: String) async throws {
+    // What is wrong here must not cost the token.
+    _ = try revised(file(1, in: directory))
     let given = try await Enrollment.redeem(token)
     let file = file(given.node, in: directory)
     let text = try revised(file)
@@ -137,7 +145,33 @@ struct SetupCommand: AsyncParsableCommand {
         "\(config) needs a line each for node.id, node.data, listen.client and listen.peer: add "
           + "what is missing, with any value; nothing was changed", status: .usage)
     }
-    return revised
+    return revised + (try addressSection(beside: revised))
+  }
+
+  /// What `--vip` adds to a configuration.
+  private func addressSection(beside text: String) throws(CommandFailure) -> String {
+    guard let vip else { return "" }
+    guard let address = IPAddress(vip), address != IPAddress(host),
+      let interface = HostInterface.reaching(address)
+    else {
+      throw CommandFailure(
+        "--vip must be a free address in one of this machine's networks, without port or length; "
+          + "nothing was changed", status: .usage)
+    }
+    let section = """
+
+      vip:
+        mode: interface
+        address: "\(address)"
+        interface: "\(interface)"
+
+      """
+    if text.hasSuffix(section) { return "" }
+    guard !text.split(whereSeparator: \.isNewline).contains(where: { $0.hasPrefix("vip:") }) else {
+      throw CommandFailure(
+        "\(config) has a section vip already: leave --vip out; nothing was changed", status: .usage)
+    }
+    return section
   }
 
   private func start(_ file: NodeFile) async throws {

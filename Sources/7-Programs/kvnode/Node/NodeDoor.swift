@@ -22,6 +22,7 @@ final class NodeDoor {
   private let loop: any EventLoop
   private let log: Logger
   private var isMarked: Bool
+  private var isEnabled: Bool
   /// Whether the table can be believed when it says that nobody needs to sign in.
   private var isUpToDate: Bool
 
@@ -31,6 +32,7 @@ final class NodeDoor {
     mark = directory + "/users-sign-in"
     isMarked = access(mark, F_OK) == 0
     isUpToDate = !isMarked
+    isEnabled = rights.isEnabled
     keeper = Keeper(on: loop, clock: Self.milliseconds)
     door = Door(keeper)
     keeper.follow(rights)
@@ -68,8 +70,6 @@ final class NodeDoor {
     }
     gateway.submit(call, from: listener, tag: 0)
   }
-
-  private var isEnabled = false
 
   func follow(_ rights: RightsTable) {
     keeper.follow(rights)

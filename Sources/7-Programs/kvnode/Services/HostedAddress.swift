@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import Determinism
 import GuardProtocol
+import LinuxNetwork
 import Logging
 import NIOCore
 import NetworkTypes

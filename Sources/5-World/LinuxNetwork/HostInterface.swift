@@ -1,10 +1,10 @@
-import Glibc
-import NetworkTypes
+internal import Glibc
+package import NetworkTypes
 
 /// The interfaces of this host (getifaddrs(3)).
-enum HostInterface {
+package enum HostInterface {
   /// The one whose own network an address belongs to; nil when there is none.
-  static func reaching(_ address: IPAddress) -> String? {
+  package static func reaching(_ address: IPAddress) -> String? {
     var first: UnsafeMutablePointer<ifaddrs>?
     guard getifaddrs(&first) == 0 else { return nil }
     defer { freeifaddrs(first) }
