@@ -9,6 +9,8 @@ struct RootPassword {
 
   init(in directory: String) { file = directory + "/root-password" }
 
+  var exists: Bool { access(file, F_OK) == 0 }
+
   /// 120 bits, in letters and digits that look like no other.
   static func draw() -> String {
     let letters = Array("abcdefghijkmnpqrstuvwxyz23456789")
@@ -36,7 +38,7 @@ struct RootPassword {
 
   /// Lines for whoever has just made or started the cluster.
   var hint: [String] {
-    guard access(file, F_OK) == 0 else { return [] }
+    guard exists else { return [] }
     return ["users must sign in; the password of root is in \(file)", ""]
   }
 }

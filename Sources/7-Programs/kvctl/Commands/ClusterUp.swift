@@ -79,10 +79,10 @@ struct ClusterUp: AsyncParsableCommand {
     let cluster = try LocalCluster(directory: directory)
     guard cluster.nodes.isEmpty else {
       try layout.refuseOther(than: cluster)
-      guard !secure || CertificateFolder(in: cluster.nodes[0].data).isMade else {
+      guard !secure || RootPassword(in: directory).exists else {
         throw CommandFailure(
-          "\(directory) is a plain cluster: start it without --secure, then kvctl cluster secure "
-            + "--data \(place.data)", status: .usage)
+          "\(directory) was not made so: start it without --secure; kvctl cluster secure "
+            + "--data \(place.data) encrypts it, kvctl auth enable closes it", status: .usage)
       }
       return cluster
     }

@@ -90,7 +90,7 @@ struct LoginCommand: AsyncParsableCommand {
     let endpoints = try ConnectionOptions.places(connection.endpoints)
     let password = try SignIn.password(of: name)
     var configuration = ClientConfiguration(
-      endpoints: endpoints, deadline: connection.timeout.duration)
+      toward: endpoints, deadline: connection.timeout.duration)
     configuration.credentials = .password(user: name, password: password)
     let token = try await KeyValueClient(configuration).signIn(user: name, password: password)
     try LoginFile.keep(token, for: endpoints)
