@@ -210,6 +210,8 @@ let package = Package(
         "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore",
         "PeerProtocol", "NetworkTypes", "VirtualIP",
       ]),
+    module(
+      "Backups", on: .replica, uses: vocabulary + ["EntryFormat", "WriteAheadLog", "KeyValueStore"]),
     // 5 World
     module("PosixStorage", on: .world, uses: vocabulary + ["WriteAheadLog"], outside: system),
     module(
@@ -218,7 +220,7 @@ let package = Package(
       "NodeRuntime", on: .world,
       uses: vocabulary + [
         "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore",
-        "PeerProtocol", "VirtualIP", "Replica",
+        "PeerProtocol", "VirtualIP", "Replica", "Backups",
       ], outside: nio + concurrency + log + ["CProcess"]),
     module(
       "Credentials", on: .world,
@@ -249,14 +251,14 @@ let package = Package(
         "PeerProtocol",
         "NetworkTypes", "VirtualIP", "GuardProtocol", "RaftCore", "Replica", "PosixStorage",
         "PeerSockets", "NodeRuntime", "Certificates", "LineOutput", "HTTPAPI", "EtcdAPI",
-        "Credentials", "LinuxNetwork",
+        "Credentials", "LinuxNetwork", "Backups",
       ], outside: http + tls + concurrency + log + daemon + ["CProcess", "CHeap"], program: true),
     module(
       "kvctl", on: .programs,
       uses: vocabulary + [
         "ClientProtocol", "EntryFormat", "JSONText", "NetworkTypes", "GuardProtocol",
         "WriteAheadLog", "KeyValueStore", "Replica", "PosixStorage", "LinuxNetwork",
-        "Certificates", "Credentials", "KeyValueClient",
+        "Certificates", "Credentials", "KeyValueClient", "Backups",
       ], outside: arguments + http + system + ["CProcess"], program: true),
     module(
       "vipguard", on: .programs,
@@ -331,6 +333,11 @@ let package = Package(
       "CredentialsTests",
       of: vocabulary + ["ClientProtocol", "KeyValueStore", "Credentials"], outside: nio),
     tests("PosixStorageTests", of: vocabulary + ["WriteAheadLog", "PosixStorage"]),
+    tests(
+      "BackupsTests",
+      of: vocabulary + [
+        "ClientProtocol", "KeyValueStore", "WriteAheadLog", "Replica", "Backups", "PosixStorage",
+      ]),
     tests(
       "PeerSocketsTests", of: vocabulary + ["PeerProtocol", "PeerSockets", "Certificates"],
       outside: nio + log),

@@ -86,14 +86,3 @@ struct RevisedFileTests {
   @Test("without a line for one of them it is left alone")
   func missing() { #expect(file.revised("node:\n  id: 1\nlisten:\n  client: a\n") == nil) }
 }
-
-@Suite("A backup that only the leader's machine makes")
-struct BackupPlaceTests {
-  @Test("asks this machine's node, not the cluster's address, at which all nodes listen")
-  func own() {
-    let places = [Endpoint(host: "10.0.0.100", port: 7379), Endpoint(host: "10.0.0.1", port: 7379)]
-    #expect(BackupCommand.ownPlace(places, cluster: "10.0.0.100:7379") == places[1])
-    #expect(BackupCommand.ownPlace(places, cluster: nil) == places[0])
-    #expect(BackupCommand.ownPlace([places[0]], cluster: "10.0.0.100:7379") == places[0])
-  }
-}

@@ -95,14 +95,29 @@ groups:
           action: Spread the load, or let clients wait as Retry-After says.
 
       - alert: QuoinBackupLate
-        # Any node may have made the last one, and forgets it when it starts again. Silent where no
-        # backup was made in a week.
+        # Any node may have made the last one, and may be gone. Silent where no node has told of a
+        # backup for a week.
         expr: >-
           time() - (max by (job) (max_over_time(quoin_backup_timestamp_seconds[7d])) > 0) > 26 * 3600
         labels: {severity: warning}
         annotations:
           summary: "The last backup was made {{ $value | humanizeDuration }} ago."
-          action: "systemctl status quoin-backup says why, on each machine; kvctl backup makes one now."
+          action: "Look at the node that has backup.to; kvctl snapshot save FILE makes one now."
+
+      - alert: QuoinBackupFails
+        expr: quoin_backup_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write or copy its backups."
+          action: "Its log says why; it goes on by itself once that is mended."
+
+      - alert: QuoinCertificateEnds
+        expr: (quoin_certificate_end_timestamp_seconds > 0) - time() < 21 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}."
+          action: "Its log says which. Replace the file; no restart is needed."
 
       - alert: QuoinAddressLacking
         expr: quoin_vip_lacking == 1 or quoin_vip_obstructed == 1

@@ -10,6 +10,8 @@ public struct SnapshotWriter<Files: FileSystem> {
   private let files: Files
   private let descriptor: SnapshotDescriptor
   private let file: Files.File
+  private let path: String
+  private let directory: String
   private let partial: String
   private var pending: [UInt8] = []
   private var offset: Int
@@ -20,16 +22,19 @@ public struct SnapshotWriter<Files: FileSystem> {
   private var packing = PackingPace()
 
   /// - Parameter isAlone: nothing else uses the disk, so each sync may cover more bytes.
+  /// - Parameter name: of a file that is no part of a data directory; it is made in `files` itself.
   /// - Precondition: the snapshot covers at least the genesis; an empty one has no meaning (pitfall
   ///   38).
   public init(
-    _ files: Files, _ descriptor: SnapshotDescriptor, isAlone: Bool = false
+    _ files: Files, _ descriptor: SnapshotDescriptor, isAlone: Bool = false, name: String? = nil
   ) throws(LogFault) {
     precondition(descriptor.position.index.number >= 1, "a snapshot of nothing")
     self.files = files
     self.descriptor = descriptor
     unsynced = isAlone ? Limits.snapshotUnsyncedAlone : Limits.snapshotUnsynced
-    partial = SnapshotFormat.path(descriptor.position) + ".partial"
+    path = name ?? SnapshotFormat.path(descriptor.position)
+    directory = name == nil ? OnDiskFormat.snapshotDirectory : ""
+    partial = path + ".partial"
     let header = SnapshotFormat.header(descriptor)
     offset = header.count
     checksum = Checksum.crc32c(header)
@@ -68,12 +73,11 @@ public struct SnapshotWriter<Files: FileSystem> {
       trailer
       + SnapshotFormat.tail(
         after: offset + trailer.count, header: SnapshotFormat.header(descriptor))
-    let path = SnapshotFormat.path(descriptor.position)
     do {
       try file.write(ending[...], at: offset)
       try file.sync()
       try files.rename(partial, to: path)
-      try files.syncDirectory(OnDiskFormat.snapshotDirectory)
+      try files.syncDirectory(directory)
     } catch {
       throw Self.abandon(files, partial, error)
     }

@@ -27,6 +27,7 @@ extension Replica {
       case .snapshotMark: cutView(at: entry)
       }
     }
+    if settings.makesBackups { effects.applied += entries }
     hasApplied = true
     lastApplied = now
     answerReady()

@@ -70,6 +70,18 @@ extension Replica {
     return (snapshot, store.view())
   }
 
+  /// The same for a backup, which also takes a state that has come by a snapshot.
+  package var backup: (SnapshotDescriptor, StoreView)? {
+    let index = store.appliedIndex
+    guard core.stateIsSound, index > .zero, let cluster, let term = core.log.term(at: index),
+      let membership = core.configurations.at(index)
+    else { return nil }
+    let snapshot = SnapshotDescriptor(
+      position: LogPosition(term: term, index: index), logTime: store.appliedTime,
+      membership: membership, cluster: cluster, stateHash: store.stateHash)
+    return (snapshot, store.view())
+  }
+
   /// Consensus needs a snapshot without waiting for a mark. One that is being written may be
   /// enough; if not, it will ask again.
   mutating func cutViewNow() {

@@ -166,6 +166,8 @@ package struct ReplicaEffects: Sendable {
   package var serviceTable: [ServiceAddress]?
   /// Who may do what, when that has changed.
   package var rights: RightsTable?
+  /// The entries that became state, where `ReplicaSettings.makesBackups` asks for them.
+  package var applied: [Entry] = []
   package var events: [ReplicaEvent] = []
   /// The node has handed over, or has waited long enough: the process may end.
   package var stopped = false

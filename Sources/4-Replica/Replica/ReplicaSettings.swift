@@ -24,6 +24,8 @@ package struct ReplicaSettings: Sendable {
   package var addressTerms: AddressTerms?
   /// Whether this node may hold service addresses.
   package var servesAddresses = false
+  /// Whether the effects name the entries that were applied.
+  package var makesBackups = false
 
   package init(
     id: NodeID, incarnation: DiskIncarnation, cluster: ClusterID?, consensus: Settings,

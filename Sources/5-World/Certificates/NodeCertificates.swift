@@ -66,6 +66,9 @@ package final class NodeCertificates: Sendable {
     }
   }
 
+  /// When the first of them stops being valid, the authority's included.
+  package var end: Date { state.withLock { min($0.contents.soonestEnd, $0.contents.authorityEnd) } }
+
   private func ending(at now: Date) -> [Note] {
     guard
       let (name, end) = state.withLock({ $0.contents.ending(before: now + Limits.announcement) })

@@ -42,10 +42,10 @@ struct TLSContents: Equatable, Sendable {
   }
 
   var soonestEnd: Date { min(node?.end ?? shown.end, shown.end) }
+  var authorityEnd: Date { authority.map(\.notValidAfter).max() ?? .distantFuture }
 
   /// What stops being valid before then.
   func ending(before date: Date) -> (String, Date)? {
-    let authorityEnd = authority.map(\.notValidAfter).max() ?? .distantFuture
     if shown.end < date { return ("the certificate that clients are shown", shown.end) }
     if let node, node.end < date { return ("this node's certificate", node.end) }
     return authorityEnd < date ? ("the cluster's authority", authorityEnd) : nil

@@ -5,7 +5,7 @@ package import Logging
 package import NIOCore
 package import PeerProtocol
 internal import RaftCore
-internal import RaftTypes
+package import RaftTypes
 package import Replica
 package import VirtualIP
 package import WriteAheadLog
@@ -40,6 +40,8 @@ where Files: Sendable {
   package weak var delegate: (any ReplicaLoopDelegate)?
   /// Hears of users and their rights, before anybody is answered by them.
   package var followRights: (RightsTable) -> Void = { _ in }
+  /// Hears of the entries that a turn has applied, on a node that makes backups.
+  package var followEntries: ([Entry]) -> Void = { _ in }
 
   /// Of this node's life.
   package private(set) var turnTimes = TurnTimes()
@@ -120,6 +122,7 @@ where Files: Sendable {
     for news in effects.news { delegate?.tell(news) }
     if !effects.snapshots.isEmpty { snapshots.submit(effects.snapshots) }
     if !effects.scans.isEmpty { scans.submit(effects.scans) }
+    if !effects.applied.isEmpty { followEntries(effects.applied) }
     for event in effects.events { tell(event) }
     if let fault = effects.fault {
       hasStopped = true

@@ -27,7 +27,7 @@ struct Kvctl: AsyncParsableCommand {
       EndpointsCommand.self, NodeCommand.self, SetupCommand.self, ClusterCommand.self,
       WatchCommand.self, LeaseCommand.self, LockCommand.self, ElectCommand.self,
       HistoryCommand.self, RevertCommand.self, ExportCommand.self, ImportCommand.self,
-      BackupCommand.self,
+      RestoreCommand.self,
       TopCommand.self, DebugCommand.self,
       AuthCommand.self, UsersCommand.self, RoleCommand.self, LoginCommand.self, LogoutCommand.self,
       CompletionCommand.self,

@@ -109,7 +109,8 @@ extension EndToEnd {
     @Test("cluster up --secure makes a cluster that only root gets into, also after a restart")
     func closed() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let up = try await cluster.kvctl(["cluster", "up", "--secure", "--detach"] + cluster.layout)
+        let up = try await cluster.kvctl(
+          ["cluster", "up", "--secure", "--detach"] + cluster.layout)
         _ = try await cluster.kvctl(["cluster", "down", "--data", cluster.data])
         #expect(up.code == 0, "\(up.errors)")
         try cluster.start(1)

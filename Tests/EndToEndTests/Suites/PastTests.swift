@@ -43,5 +43,31 @@ extension EndToEnd {
         }
       }
     }
+
+    @Test("a node's backups bring keys back whose history is gone, and make a snapshot")
+    func backups() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let (backups, file) = (cluster.folder.path + "/backups", cluster.folder.path + "/then")
+        try await cluster.create()
+        try cluster.start(1, ["--backup-to", backups])
+        try await cluster.serves()
+        _ = try await eventually("there is a snapshot") {
+          Folder.names(in: backups).first { $0.hasSuffix(".snapshot") }
+        }
+        try await cluster.client.put("a/1", "old")
+        _ = try await cluster.stop(1)
+        try cluster.start(1)
+        try await cluster.serves()
+        for key in ["a/1", "a/2", "b"] { try await cluster.client.put(key, "new") }
+        #expect(try await cluster.ctl("compact", "--keep", "1").code == 0)
+        let done = try await cluster.ctl("restore", backups, "--prefix", "a/")
+        #expect(done.code == 0, "\(done.errors)")
+        #expect(try await cluster.ctl("ls", "--values").output == "a/1\told\nb\tnew\n")
+        #expect(try await cluster.kvctl(["restore", backups, "--file", file]).code == 0)
+        #expect(try await cluster.kvctl(["snapshot", "verify", file]).output.contains(" 1 keys"))
+        let early = try await cluster.kvctl(["restore", backups, "--at", "2h"])
+        #expect(early.code == 1 && early.errors.contains("the backups begin at"))
+      }
+    }
   }
 }

@@ -153,7 +153,8 @@ struct Oracle {
       return (transaction.success + transaction.failure).compactMap { step in
         if case .put(let put) = step { number(put.value.suffix(8)) } else { nil }
       }
-    case .delete, .compact, .session, .lease, .add, .settle, .release, .service, .rights, .raiseRevision:
+    case .delete, .compact, .session, .lease, .add, .settle, .release, .service, .rights,
+      .raiseRevision:
       return []
     }
   }

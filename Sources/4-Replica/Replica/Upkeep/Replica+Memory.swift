@@ -21,7 +21,8 @@ extension Replica {
     return switch command.operation {
     case .put, .putFor, .add: true
     case .transaction(let transaction): putsKeys(transaction)
-    case .delete, .compact, .raiseRevision, .session, .lease, .settle, .release, .service, .rights: false
+    case .delete, .compact, .raiseRevision, .session, .lease, .settle, .release, .service, .rights:
+      false
     }
   }
 

@@ -109,7 +109,8 @@ extension Replica {
       // history must say when it went, and where that is forgotten, that it is gone will do.
       let newest = store.revision
       // Of several keys, any may be gone.
-      let put = query.range.end == .single ? (try? store.read(query))?.items.first?.modRevision : nil
+      let put =
+        query.range.end == .single ? (try? store.read(query))?.items.first?.modRevision : nil
       if let put, put <= told {
         watches.update(tag) { $0.position = WatchPosition(newest) }
       } else if put == nil, told.next >= store.oldestChange {

@@ -48,7 +48,8 @@ struct ClusterCreation {
       let identity = DiskIdentity(
         cluster: cluster, node: member.id, incarnation: member.incarnation)
       do throws(LogFault) {
-        try WriteAheadLog.format(place, identity, genesis: genesis, level: .newest, command: closing)
+        try WriteAheadLog.format(
+          place, identity, genesis: genesis, level: .newest, command: closing)
       } catch {
         throw CommandFailure("cannot format \(directory)/n\(file.id): \(error)")
       }

@@ -79,7 +79,8 @@ struct ImportCommand: AsyncParsableCommand {
     } catch {
       throw CommandFailure(
         "no etcd answers at \(endpoint): \(error.message). It must be 3.4 or newer and want no "
-          + "password; for TLS give --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable)
+          + "password; for TLS give --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable
+      )
     }
   }
 

@@ -40,13 +40,13 @@ struct RevertCommand: AsyncParsableCommand {
     let client = try connection.client()
     var past = Revision(revision ?? 0)
     if let at { past = try await client.moment(at: at.time).revision }
-    var work = Reversion(client, to: past, isRehearsal: dryRun)
-    try await work.run(.prefix(prefix.bytes))
+    let range = KeyRange.prefix(prefix.bytes)
+    var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
+    var work = Reversion(client, isRehearsal: dryRun)
+    try await work.run(range) { try await before.next() }
     guard !dryRun else { return }
     var printer = Printer()
-    try printer.line(
-      "put back \(Figures.grouped(work.restored)) keys and deleted "
-        + "\(Figures.grouped(work.deleted)), as of revision \(past.number)")
+    try printer.line("\(work.summary), as of revision \(past.number)")
     try printer.flush()
   }
 }

@@ -6,10 +6,9 @@ internal import RaftTypes
 /// Goes through the keys of then and of now side by side, and undoes each difference.
 struct Reversion {
   private let client: KeyValueClient
-  private let past: Revision
   private let isRehearsal: Bool
-  private(set) var restored = 0
-  private(set) var deleted = 0
+  private var restored = 0
+  private var deleted = 0
   private var transaction = Transaction(compare: [], success: [], failure: [])
   private var bytes = 0
   private var printer = Printer()
@@ -19,28 +18,32 @@ struct Reversion {
   private static let bytes = 1 << 20
 
   /// - Parameter isRehearsal: only prints what would be done.
-  init(_ client: KeyValueClient, to past: Revision, isRehearsal: Bool) {
+  init(_ client: KeyValueClient, isRehearsal: Bool) {
     self.client = client
-    self.past = past
     self.isRehearsal = isRehearsal
   }
 
-  mutating func run(_ range: KeyRange) async throws {
-    var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
+  /// - Parameter before: the keys of then, one after the other.
+  mutating func run(_ range: KeyRange, to before: () async throws -> KeyValue?) async throws {
     var now = client.range(RangeQuery(range: range)).makeAsyncIterator()
-    var (old, new) = (try await before.next(), try await now.next())
+    var (old, new) = (try await before(), try await now.next())
     while let key = [old?.key, new?.key].compactMap(\.self).min(by: {
       $0.lexicographicallyPrecedes($1)
     }) {
       let was = old?.key == key ? old : nil
       let item = new?.key == key ? new : nil
-      if was != nil { old = try await before.next() }
+      if was != nil { old = try await before() }
       if item != nil { new = try await now.next() }
       guard was?.value != item?.value else { continue }
       try await undo(key, item, was)
     }
     try await write()
     try printer.flush()
+  }
+
+  /// What was done.
+  var summary: String {
+    "put back \(Figures.grouped(restored)) keys and deleted \(Figures.grouped(deleted))"
   }
 
   private mutating func undo(_ key: Bytes, _ item: KeyValue?, _ was: KeyValue?) async throws {

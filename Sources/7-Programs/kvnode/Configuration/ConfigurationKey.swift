@@ -25,6 +25,10 @@ enum ConfigurationKey: String, CaseIterable, Sendable {
   case readsLease = "reads.lease"
   case historyKeep = "history.keep"
   case memoryLimit = "memory.limit"
+  case backupTo = "backup.to"
+  case backupEvery = "backup.every"
+  case backupKeep = "backup.keep"
+  case backupCommand = "backup.command"
   case logLevel = "log.level"
   case auditFile = "audit.file"
 

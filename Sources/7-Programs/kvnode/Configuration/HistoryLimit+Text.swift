@@ -20,7 +20,7 @@ extension HistoryLimit {
     }
   }
 
-  private static func age(_ word: String) -> TimeSpan? {
+  static func age(_ word: String) -> TimeSpan? {
     let units: [Character: UInt64] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
     guard let unit = word.last.flatMap({ units[$0] }), let count = UInt64(word.dropLast()),
       count > 0, count <= 36_500

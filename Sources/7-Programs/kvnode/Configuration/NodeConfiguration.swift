@@ -27,6 +27,7 @@ struct NodeConfiguration: Sendable {
   let history: HistoryLimit
   /// Nil: what suits the machine.
   let memory: MemoryLimit?
+  let backups: BackupSettings?
   let logLevel: Logger.Level
   /// Where it is noted who changed what; nil: nowhere.
   let auditFile: String?
@@ -70,6 +71,7 @@ struct NodeConfiguration: Sendable {
       }
       return limit
     }
+    backups = try BackupSettings.read(values)
     let level = values[.logLevel] ?? "info"
     guard let known = Logger.Level(rawValue: level) else {
       throw .unusable(

@@ -21,8 +21,15 @@ extension ClientGateway {
     }
     page.gauge(
       "quoin_backup_timestamp_seconds",
-      "When a snapshot was last downloaded here, since 1970; 0: not since the node started.",
-      Double(backupTime))
+      "When this node last saved a snapshot as a backup, or gave one away, since 1970; 0: never.",
+      max(Double(backupTime), Double(backups?.made ?? 0)))
+    page.gauge(
+      "quoin_backup_failing", "1 while this node cannot write or copy its backups.",
+      backups?.fault == nil ? 0 : 1)
+    page.gauge(
+      "quoin_certificate_end_timestamp_seconds",
+      "When the first certificate that this node needs ends, since 1970; 0: it has none.",
+      security?.end ?? 0)
     write(loop.replica, to: &page)
   }
 

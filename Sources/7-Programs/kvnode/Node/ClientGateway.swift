@@ -22,6 +22,9 @@ final class ClientGateway: RequestPort {
   var directory: String?
   /// When somebody last downloaded a snapshot to its end, in seconds since 1970.
   private(set) var backupTime: time_t = 0
+  /// Nil: this node makes none.
+  var backups: NodeBackups?
+  var security: NodeSecurity?
   /// Nil: nobody wants to know who changes what.
   var audit: AuditLog?
   private var askers = AskerTable()

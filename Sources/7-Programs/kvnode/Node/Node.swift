@@ -99,7 +99,19 @@ final class Node: RunningNode {
     relocation = disk.moved.map { [gateway] in
       Relocation($0, disk.files, gateway, on: loop, log: log)
     }
+    wire(disk)
+  }
+
+  /// Lets the parts know each other.
+  private func wire(_ disk: RecoveredDisk) {
     gateway.snapshots = snapshots
+    gateway.security = security
+    if let settings = configuration.backups {
+      let backups = NodeBackups(settings, disk.recovery.identity, on: loop, log: log)
+      backups.state = { [weak replica] in replica?.replica.backup }
+      replica.followEntries = backups.take
+      gateway.backups = backups
+    }
     gateway.audit = configuration.auditFile.map { AuditLog($0, log: log) }
     door.door.refused = { [gateway] user, deed, error in gateway.audit?.note(user, deed, error) }
     gateway.directory = disk.files.root
@@ -116,6 +128,7 @@ final class Node: RunningNode {
       self.replica.start()
       self.door.start(self.gateway)
       self.watchMemory()
+      self.gateway.backups?.look()
       self.snapshots.startScrubbing()
       self.relocation?.start()
       self.log.notice(
@@ -161,6 +174,8 @@ final class Node: RunningNode {
     services?.stop()
     return server.drain(within: .seconds(1)).assumeIsolated().flatMap {
       self.hub.close()
+    }.flatMap {
+      self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
     }.flatMap {
       // The others know that this node is gone, so what follows delays nobody. The log comes first,
       // because a snapshot must not be ahead of it.
@@ -265,6 +280,7 @@ extension ReplicaSettings {
       virtualAddress: configuration.virtualAddress.text)
     history = configuration.history
     addressTerms = configuration.virtualAddress.terms(configuration.consensus)
+    makesBackups = configuration.backups != nil
     servesAddresses = !configuration.services.networks.isEmpty
   }
 }
