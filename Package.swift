@@ -63,12 +63,21 @@ func module(
       resources: files.map { .embedInCode($0) }, swiftSettings: settings)
 }
 
+// Optimising a test takes longer than it saves, unless the test itself computes much.
+let computing = [
+  "HouseTests", "RaftCoreTests", "WriteAheadLogTests", "KeyValueStoreTests", "PropertiesTests",
+]
+
+func testSettings(_ name: String) -> [SwiftSetting] {
+  settings + (computing.contains(name) ? [] : [.unsafeFlags(["-Onone"])])
+}
+
 func tests(
   _ name: String, of modules: [String], outside: [Target.Dependency] = []
 ) -> Target {
   .testTarget(
     name: name, dependencies: modules.map { .target(name: $0) } + outside, path: "Tests/\(name)",
-    swiftSettings: settings)
+    swiftSettings: testSettings(name))
 }
 
 func harness(
@@ -82,7 +91,7 @@ func harness(
 func harnessTests(_ name: String, of modules: [String]) -> Target {
   .testTarget(
     name: name, dependencies: modules.map { .target(name: $0) },
-    path: "Jepsen-style/Tests/\(name)", swiftSettings: settings)
+    path: "Jepsen-style/Tests/\(name)", swiftSettings: testSettings(name))
 }
 
 // The programs of docs/LIBRARIES.md, compiled as their readers would: with no settings of ours. A

@@ -157,9 +157,24 @@ build_everything() {
   build_programs kvnode kvctl vipguard
 }
 
+# Fetches what looks at the scripts, where it is missing; a failure stops nothing.
+install_linters() {
+  local tools=$root/.build/linters
+  PATH=$PATH:$tools/bin
+  if ((EUID == 0)) && command -v apt-get >/dev/null; then
+    command -v shellcheck >/dev/null || install shellcheck || true
+    python3 -c 'import ensurepip' 2>/dev/null || install python3-venv || true
+  fi
+  if command -v ruff >/dev/null && command -v mypy >/dev/null; then return; fi
+  say "Fetching ruff and mypy"
+  python3 -m venv "$tools" || return 0
+  "$tools/bin/pip" install --quiet --disable-pip-version-check ruff==0.17.8 mypy==2.5.0 || true
+}
+
 # Looks at the form of every source and script; changes none.
 lint() {
   require_swift
+  install_linters
   say "Linting"
   (cd "$root" && swift format lint --strict --parallel --recursive "${swift_sources[@]}")
   if command -v shellcheck >/dev/null; then
