@@ -134,4 +134,23 @@ struct RightsTests {
     }
     #expect(error.code == .noQuorum)
   }
+
+  @Test("a leader that has not applied its log yet loses no caller, and lets no stranger operate")
+  func earlyLeader() {
+    var (trio, _, _) = closed()
+    for number in 1...3 { trio.kill(number) }
+    for number in 1...3 { trio.start(number) }
+    // They wait in each node's queue, and are looked at as soon as it knows a leader.
+    let tag: UInt64 = 1 << 50
+    for number in 1...3 {
+      for (place, request) in [ClientRequest.put("a\(number)", "x"), .takeSnapshot].enumerated() {
+        let call = ClientCall(request, timeoutMilliseconds: 5000, caller: Self.ann)
+        trio.step(number, .call(call, tag: tag + UInt64(place)))
+      }
+    }
+    let leader = trio.elect()
+    trio.pass(.milliseconds(300))
+    #expect(trio.stored(leader, "a\(leader)") == "x")
+    #expect(trio.error(leader, tag + 1)?.code == .permissionDenied)
+  }
 }

@@ -33,6 +33,7 @@ extension Replica {
 
   /// Sends a call on its way: into the log, to the leader, or into the queue until there is one.
   mutating func route(_ ticket: Ticket, _ call: Call) {
+    if call.call.caller != nil, isTooEarly(for: call) { return enqueue(ticket) }
     if store.asksWhoCalls, let refusal = refusal(of: call) {
       return fail(ticket, ClientError(refusal))
     }

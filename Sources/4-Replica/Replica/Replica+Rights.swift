@@ -40,6 +40,18 @@ extension Replica {
     return store.refusal(of: call.call.request, by: call.call.caller)
   }
 
+  /// A new leader knows level and rights only once it has applied an entry of its own term. Before
+  /// that it would leave a write's caller out, or judge an operator by rights that are gone.
+  func isTooEarly(for call: Call) -> Bool {
+    let needsState =
+      switch call.call.request {
+      case .write: store.level <= Level(2)
+      case .takeSnapshot, .transferLeadership, .changeMembership, .raiseLevel: true
+      case .read, .examine, .watch, .awaitChange, .services, .clusterStatus, .membership: false
+      }
+    return needsState && core.isLeader && core.log.term(at: store.appliedIndex) != core.term
+  }
+
   /// A client's command with its caller, as it stands in the log; nil: it names one already, which
   /// is for the node to say.
   func signed(_ command: Bytes, _ caller: Caller?) -> Bytes? {
