@@ -233,7 +233,9 @@ let package = Package(
       uses: vocabulary + ["NetworkTypes", "ClientProtocol", "Coordination", "JSONText"],
       outside: nio,
       embeds: [
-        "page.html", "page.css", "page.js", "cluster.js", "keys.js", "live.js", "text.js",
+        "page.html", "page.css", "page.js", "addresses.js", "cluster.js", "coordination.js",
+        "difference.js", "draw.js", "editor.js", "events.js", "keys.js", "leases.js", "live.js",
+        "locks.js", "members.js", "question.js", "sessions.js", "text.js", "tree.js", "versions.js",
       ].map { "Dashboard/\($0)" }),
     module(
       "EtcdAPI", on: .interfaces, uses: vocabulary + ["ClientProtocol", "JSONText"],

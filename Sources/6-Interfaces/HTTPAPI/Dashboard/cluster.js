@@ -1,21 +1,20 @@
 // The cluster on one screen: can it be written, how many may fail, who leads, who lags.
 
-import { follow, ask, post } from "./live.js";
-import { by, element, number, bytes } from "./text.js";
+import { draw, make } from "./draw.js";
+import { noteChanges, notePast } from "./events.js";
+import { follow } from "./live.js";
+import { by, number } from "./text.js";
 
 let last = null;
-let heard = 0;
-let leaderLost = 0;
 const rates = [];
 
-/** Begins to show the cluster, and goes on as long as the page is open. */
-export function showCluster() {
-  follow(() => "v1/cluster", hear, tell);
-  showPast();
-  // Nothing is asked for here: a line that went silent must show, too.
-  setInterval(() => {
-    if (last && performance.now() - heard > 4000) tell(false);
-  }, 1000);
+/** Shows the cluster as long as the page is open, and hands each status on to `also`. */
+export function showCluster(also) {
+  follow(() => "v1/cluster", (status) => {
+    hear(status);
+    also(status);
+  }, tell);
+  notePast();
 }
 
 function tell(isLive) {
@@ -32,22 +31,19 @@ function tell(isLive) {
 /** This node is gone; the others answer at their own addresses. */
 function showElsewhere() {
   const others = last.nodes.filter((node) => node.client !== location.host);
-  const links = others.map((node) => {
-    const link = element("a", `node ${node.id}`);
-    link.href = `http://${node.client}/`;
-    return [link, " "];
-  });
+  const links = others.flatMap((node) => [
+    make("a", { href: `${location.protocol}//${node.client}/` }, `node ${node.id}`), new Text(" "),
+  ]);
   const text = `${location.host} does not answer. What follows is what it said last. Ask `;
-  by("elsewhere").replaceChildren(text, ...links.flat());
+  draw(by("elsewhere"), [new Text(text), ...links]);
   by("elsewhere").hidden = false;
 }
 
 function hear(status) {
   const now = performance.now();
   tell(true);
-  if (last) compare(last, status, now);
+  if (last) noteChanges(last, status, now);
   if (last && status.revision >= last.revision) count(status, now);
-  heard = now;
   last = status;
   show(status);
 }
@@ -100,7 +96,6 @@ function show(status) {
     ? `entries, node ${slowest.id}` : "entries";
   by("keys").textContent = number(Math.max(...status.nodes.map((node) => node.keys)));
   by("revision").textContent = `revision ${number(status.revision)}`;
-  showNodes(status, end);
 }
 
 function showVerdict(status) {
@@ -123,105 +118,4 @@ function showVerdict(status) {
   verdict.querySelector(".mark").textContent = mark;
   by("verdict-more").textContent = more;
   document.title = `${mark} Quoin`;
-}
-
-// MARK: Nodes
-
-function showNodes(status, end) {
-  const body = by("nodes").tBodies[0];
-  while (body.rows.length > status.nodes.length) body.lastElementChild.remove();
-  status.nodes.forEach((node, place) => {
-    const row = body.rows[place] ?? body.appendChild(newRow());
-    row.dataset.role = node.role;
-    row.dataset.reachable = node.reachable ? "yes" : "no";
-    const role = node.standing === "voter" ? node.role.replace("_", "-") : node.standing;
-    const known = (text) => (node.reachable ? text : "–");
-    [
-      `node ${node.id}`, node.reachable ? role : "does not answer", node.client,
-      known(number(end - node.applied_index)), known(number(node.keys)),
-      known(bytes(node.disk_bytes)),
-    ].forEach((text, cell) => {
-      if (row.cells[cell].textContent !== text) row.cells[cell].textContent = text;
-    });
-    const button = row.querySelector("button");
-    button.value = node.id;
-    button.setAttribute("aria-label", `Make node ${node.id} the leader`);
-    button.hidden = !node.reachable || node.standing !== "voter" || node.id === status.leader;
-  });
-  const remarks = status.nodes.flatMap((node) => node.remarks.map((text) => `Node ${node.id} ${text}`));
-  by("remarks").replaceChildren(...remarks.map((text) => element("li", text)));
-}
-
-function newRow() {
-  const row = element("tr");
-  for (const [name, kind] of [
-    ["", ""], ["", ""], ["clients", ""], ["behind", "number"], ["keys", "number"], ["disk", "number"],
-  ]) {
-    const cell = element("td");
-    cell.className = kind;
-    if (name) cell.dataset.name = name;
-    row.append(cell);
-  }
-  const button = element("button", "Make leader");
-  button.type = "button";
-  button.addEventListener("click", async () => {
-    button.disabled = true;
-    try {
-      await post("v1/cluster/leader/transfer", { to: Number(button.value) });
-    } catch (error) {
-      // The address moves along, and takes the connection down. The new leader shows by itself.
-      if (error.code) note(`Node ${button.value} did not become leader: ${error.message}`);
-    }
-    button.disabled = false;
-  });
-  const cell = element("td");
-  cell.append(button);
-  row.append(cell);
-  return row;
-}
-
-// MARK: What happened
-
-function note(text, time = new Date()) {
-  const entry = element("li");
-  const isToday = time.toDateString() === new Date().toDateString();
-  const clock = element("time", isToday ? time.toLocaleTimeString() : time.toLocaleString());
-  clock.dateTime = time.toISOString();
-  entry.append(clock, element("span", text));
-  by("events").prepend(entry);
-  while (by("events").children.length > 50) by("events").lastElementChild.remove();
-}
-
-function compare(before, after, now) {
-  if (before.leader && !after.leader) {
-    leaderLost = now;
-    note(`Node ${before.leader} leads no more`);
-  } else if (after.leader && after.leader !== before.leader) {
-    const gap = before.leader ? "" : `, after ${((now - leaderLost) / 1000).toFixed(1)} s without a leader`;
-    note(`Node ${after.leader} leads${leaderLost || before.leader ? gap : ""}`);
-  } else if (after.term > before.term && after.leader) {
-    note(`Node ${after.leader} was elected again`);
-  }
-  for (const node of after.nodes) {
-    const old = before.nodes.find((one) => one.id === node.id);
-    if (!old) note(`Node ${node.id} came`);
-    else if (old.reachable !== node.reachable) {
-      note(node.reachable ? `Node ${node.id} answers again` : `Node ${node.id} does not answer`);
-    } else if (old.standing !== node.standing) note(`Node ${node.id} is ${node.standing} now`);
-  }
-  for (const node of before.nodes) {
-    if (!after.nodes.some((one) => one.id === node.id)) note(`Node ${node.id} left`);
-  }
-}
-
-/** Who held the address before this page was opened. */
-async function showPast() {
-  try {
-    const { claims } = await ask("v1/vip/history");
-    for (const claim of claims.slice(-5)) {
-      note(`Node ${claim.node} took the address`, new Date(claim.held_ms ?? claim.claimed_ms));
-    }
-  } catch {
-    // A cluster without an address has no such past.
-  }
 }
