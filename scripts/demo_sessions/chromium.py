@@ -42,8 +42,14 @@ class Chromium:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None
     ) -> None:
-        self._process.kill()
-        self._process.wait()
+        # The end of its orders closes it in good order. If it is killed, its other processes write
+        # on into the profile while that is removed.
+        os.close(self._commands)
+        os.close(self._answers)
+        try:
+            self._process.wait(_PATIENCE_SECONDS)
+        finally:
+            self._process.kill()
         self._profile.cleanup()
 
     def _order(self, method: str, **parameters: object) -> dict[str, Any]:
@@ -67,6 +73,11 @@ class Chromium:
             if answer.get("id") == self._number:
                 result: dict[str, Any] = answer.get("result", {})
                 return result
+            if "method" in answer:
+                self._hear(answer["method"], answer["params"])
+
+    def _hear(self, event: str, details: dict[str, Any]) -> None:
+        """Gets what the browser says unasked."""
 
     def _value(self, expression: str) -> Any:
         found = self._order("Runtime.evaluate", expression=expression, returnByValue=True)
