@@ -62,6 +62,7 @@ package struct Lab: Sendable {
       }
       try Self.down(in: folder)
       try Folder.make(folder)
+      try Folder.make(folder + "/programs")
       try ClusterFormat.write(plan.hosts.map(place))
       try LabSegment.build(plan)
       // Last: a lab without its plan is a torso, which the next command takes away.
@@ -141,6 +142,7 @@ package struct Lab: Sendable {
           guard: "\(socket(host))"
         addresses:
           networks: "\(LabPlan.network)"
+          programs: "\(folder)/programs"
 
         """ : "")
   }
