@@ -104,6 +104,17 @@ int process_start_thread(const char *name, void *(*body)(void *), void *context)
   return 0;
 }
 
+static void *close_one(void *descriptor) {
+  close((int)(intptr_t)descriptor);
+  return NULL;
+}
+
+void process_close_aside(int descriptor) {
+  if (process_start_thread("close", close_one, (void *)(intptr_t)descriptor) != 0) {
+    close(descriptor);
+  }
+}
+
 // Between fork and exec: only what signal-safety(7) allows.
 static _Noreturn void become(char *const *words, char *const *variables, int input, int last,
                              pid_t parent, int report) {

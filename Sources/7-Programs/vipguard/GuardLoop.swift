@@ -20,6 +20,7 @@ final class GuardLoop {
   private let isHonest: Bool
   private let memory = TermMemory()
   private let heirs = Heirs()
+  private let gates = GateSocket()
   private var clients: [ServedClient] = []
   private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.requestBytes)
   private let watchdogPeriod: TimeSpan
@@ -108,8 +109,8 @@ final class GuardLoop {
     }
     clients.append(
       ServedClient(
-        socket, who, machine: LinuxMachine(isHonest: isHonest, heirs: heirs), memory: memory,
-        isConfined: false))
+        socket, who, machine: LinuxMachine(isHonest: isHonest, heirs: heirs, gates: gates),
+        memory: memory, isConfined: false))
   }
 
   private func serve(_ client: ServedClient) throws {

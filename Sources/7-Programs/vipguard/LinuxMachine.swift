@@ -1,3 +1,4 @@
+import CProcess
 import Determinism
 import Glibc
 import GuardProtocol
@@ -39,6 +40,7 @@ final class LinuxMachine: Machine {
 
   private let isHonest: Bool
   private let heirs: Heirs
+  private let gates: GateSocket
   private var posts: [Post] = []
   private var will: LastWill?
   private var arrived: [PassedSocket] = []
@@ -48,9 +50,11 @@ final class LinuxMachine: Machine {
   /// - Parameter isHonest: false for a negative control: no gate stands, no address ends, nobody is
   ///   asked before it is taken, and kvnode is told otherwise.
   /// - Parameter heirs: shared by all machines of one node.
-  init(isHonest: Bool = true, heirs: Heirs = Heirs()) {
+  /// - Parameter gates: shared by all machines of one guard.
+  init(isHonest: Bool = true, heirs: Heirs = Heirs(), gates: GateSocket = GateSocket()) {
     self.isHonest = isHonest
     self.heirs = heirs
+    self.gates = gates
   }
 
   /// To poll(2) for POLLIN.
@@ -81,12 +85,15 @@ final class LinuxMachine: Machine {
       let interface = try NetworkInterface.named(place.interface)
       let watch = try NetworkWatch(for: place.address, on: interface)
       let (gate, reason) = try stand(place.address, on: interface)
+      // Closing a packet socket takes 10 ms and more, for which other addresses cannot wait.
+      let segment = try Segment(
+        for: place.address, on: interface, closing: { process_close_aside($0) })
       posts.append(
         Post(
           // Without end is INFINITY_LIFE_TIME of net/addrconf.h.
           place, lifetime: isHonest ? UInt32(hello.lifetimeSeconds) : .max, interface: interface,
           lease: try AddressLease(place.address, on: interface), gate: gate,
-          segment: try Segment(for: place.address, on: interface), watch: watch))
+          segment: segment, watch: watch))
       return GuardStanding(
         tier: reason.map { .lifetimeOnly($0) } ?? .gate, hardware: interface.hardwareAddress)
     } catch {
@@ -100,7 +107,7 @@ final class LinuxMachine: Machine {
   ) throws(NetworkFault) -> (Gate?, String?) {
     guard isHonest else { return (nil, nil) }
     do throws(NetworkFault) {
-      let gate = try Gate(for: address, on: interface)
+      let gate = try Gate(for: address, on: interface, by: gates)
       try gate.install()
       return (gate, nil)
     } catch {

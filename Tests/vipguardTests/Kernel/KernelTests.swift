@@ -144,6 +144,28 @@ struct KernelTests {
     #expect(isBack && isLost)
   }
 
+  @Test("an address that is given up does not keep the guard from the others")
+  func givingUp() async throws {
+    let spans = try await OwnNetwork.run { _ in
+      let gates = GateSocket()
+      defer { withExtendedLifetime(gates) {} }
+      var spans: [TimeSpan] = []
+      for number in 101...120 {
+        let keeper = Keeper(kernel: LinuxMachine(gates: gates))
+        let replies = try keeper.receive(.hello(Sample.hello(["10.77.0.\(number)"])))
+        guard case .ready = replies.first else {
+          throw OwnNetwork.Failure(description: "no welcome: \(replies)")
+        }
+        let began = BootClock.now()
+        try keeper.clientGone(isDead: true)
+        spans.append(BootClock.now().since(began))
+      }
+      return spans
+    }
+    // A busy machine delays some of them; waiting for the kernel would delay all.
+    #expect(spans.contains { $0 < TimeSpan.milliseconds(4) })
+  }
+
   @Test("what cannot be held is refused in words that say what to do")
   func unusable() async throws {
     let said = try await OwnNetwork.run { _ in

@@ -62,6 +62,9 @@ int process_signals(void);
 /// would end a process that has nothing to reload (signal(7)).
 void process_ignore_reload_signals(void);
 
+/// Closes a descriptor on a thread of its own, or here when there is no thread to be had.
+void process_close_aside(int descriptor);
+
 /// The most descriptors that one packet carries here.
 enum { process_passed_most = 64 };
 

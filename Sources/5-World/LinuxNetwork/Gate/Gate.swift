@@ -25,20 +25,20 @@ package final class Gate {
 
   /// Nothing is installed yet.
   package convenience init(
-    for address: IPAddress, on interface: NetworkInterface
+    for address: IPAddress, on interface: NetworkInterface, by shared: GateSocket = GateSocket()
   ) throws(NetworkFault) {
     let others = try LinkState.all(by: NetlinkSocket(.route))
       .filter { $0.mayAnswer && $0.index != interface.index }
       .compactMap { NetworkInterface.name(of: $0.index) }
     try self.init(
       for: address, on: interface, andOn: Array(others.prefix(Limits.mostInterfaces - 1)),
-      clocks: GateOpening.Reading.now)
+      by: shared, clocks: GateOpening.Reading.now)
   }
 
   /// On these interfaces and no others, with clocks that a test can stop between two looks.
   init(
     for address: IPAddress, on interface: NetworkInterface, andOn others: [String] = [],
-    clocks: @escaping () -> GateOpening.Reading
+    by shared: GateSocket = GateSocket(), clocks: @escaping () -> GateOpening.Reading
   ) throws(NetworkFault) {
     self.clocks = clocks
     self.address = address
@@ -46,7 +46,7 @@ package final class Gate {
     guardsEgress = false
     guardedInterfaces = [interface.name] + others
     rules = GateRules(address: address, interfaces: guardedInterfaces)
-    socket = try NetlinkSocket(.netfilter)
+    socket = try shared.opened()
     var resolution = timespec()
     guard clock_getres(CLOCK_MONOTONIC_COARSE, &resolution) == 0 else {
       throw .system("read the length of a jiffy", errno)

@@ -19,10 +19,15 @@ package final class Segment {
   /// To poll(2) for POLLIN; `receive()` never blocks.
   package let descriptor: Int32
 
+  private let closing: (Int32) -> Void
   private var buffer = [UInt8](repeating: 0, count: Limits.frame)
 
   /// Listens from now on. Needs CAP_NET_RAW.
-  package init(for address: IPAddress, on interface: NetworkInterface) throws(NetworkFault) {
+  /// - Parameter closing: closes the descriptor in the end; nil: close(2) does.
+  package init(
+    for address: IPAddress, on interface: NetworkInterface, closing: ((Int32) -> Void)? = nil
+  ) throws(NetworkFault) {
+    self.closing = closing ?? { _ = close($0) }
     self.address = address
     self.interface = interface
     // Protocol 0 hears nothing yet, so that no frame comes before the filter.
@@ -44,7 +49,7 @@ package final class Segment {
     }
   }
 
-  deinit { close(descriptor) }
+  deinit { closing(descriptor) }
 
   /// Tells every neighbour that the address is here: once, in all its forms. When to repeat it is
   /// the caller's business. A shut gate swallows it: then it throws `refused` with ENOBUFS.
