@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -190,6 +191,27 @@ int process_signals(void) {
   if (sigprocmask(SIG_BLOCK, &set, NULL) != 0) return -errno;
   int descriptor = signalfd(-1, &set, SFD_CLOEXEC);
   return descriptor < 0 ? -errno : descriptor;
+}
+
+int process_waiting_set(void) {
+  int set = epoll_create1(EPOLL_CLOEXEC);
+  return set < 0 ? -errno : set;
+}
+
+int process_waiting_add(int set, int descriptor) {
+  struct epoll_event event = {.events = EPOLLIN, .data.fd = descriptor};
+  return epoll_ctl(set, EPOLL_CTL_ADD, descriptor, &event) == 0 ? 0 : errno;
+}
+
+void process_waiting_remove(int set, int descriptor) {
+  epoll_ctl(set, EPOLL_CTL_DEL, descriptor, NULL);
+}
+
+int process_waiting_next(int set, int *ready, int room, int milliseconds) {
+  struct epoll_event events[room];
+  int count = epoll_wait(set, events, room, milliseconds);
+  for (int i = 0; i < count; i++) ready[i] = events[i].data.fd;
+  return count < 0 ? -errno : count;
 }
 
 enum { most_passed = 64 };

@@ -6,7 +6,7 @@ import LinuxNetwork
 import NetworkTypes
 import RaftTypes
 
-/// The one thread of the guard: waits in poll(2) for kvnode, the kernel, a signal or a deadline,
+/// The one thread of the guard: waits in epoll(7) for kvnode, the kernel, a signal or a deadline,
 /// and lets the keepers decide.
 ///
 /// It serves one kvnode, which has a connection for the cluster's address and one for each service
@@ -21,6 +21,7 @@ final class GuardLoop {
   private let memory = TermMemory()
   private let heirs = Heirs()
   private let gates = GateSocket()
+  private let waiting: WaitingSet
   private var clients: [ServedClient] = []
   private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.requestBytes)
   private let watchdogPeriod: TimeSpan
@@ -33,7 +34,11 @@ final class GuardLoop {
   ///   - signals: a signalfd(2); what it reports ends the loop.
   init(
     _ listener: PacketSocket, user: uid_t, signals: Int32, networks: [IPNetwork], isHonest: Bool
-  ) {
+  ) throws {
+    let waiting = try WaitingSet()
+    try waiting.add(signals)
+    try waiting.add(listener.descriptor)
+    self.waiting = waiting
     self.listener = listener
     self.user = user
     self.signals = signals
@@ -52,7 +57,12 @@ final class GuardLoop {
         for client in clients { try hangUp(client) }
         return
       }
-      for client in clients { try attend(client, readable) }
+      let now = BootClock.now()
+      for client in clients
+      where client.deadline <= now || client.awaited.contains(where: readable.contains) {
+        try attend(client, readable)
+        try waitFor(client)
+      }
       if readable.contains(listener.descriptor) { try admit() }
     }
   }
@@ -69,6 +79,17 @@ final class GuardLoop {
     try answer(client.keeper.pass(), client)
   }
 
+  /// Notes what gives it its next turn. Descriptors come with its hello, and go only with it.
+  private func waitFor(_ client: ServedClient) throws {
+    guard isServed(client) else { return }
+    client.deadline = client.keeper.nextDeadline
+    for descriptor in [client.socket.descriptor] + client.machine.descriptors
+    where !client.awaited.contains(descriptor) {
+      try waiting.add(descriptor)
+      client.awaited.append(descriptor)
+    }
+  }
+
   private func tellWatchdog() {
     guard BootClock.now() >= watchdog else { return }
     watchdog = BootClock.now() + watchdogPeriod
@@ -77,22 +98,12 @@ final class GuardLoop {
 
   /// The descriptors that have something to read, once there are any or a deadline has come.
   private func wait() throws(SystemFault) -> [Int32] {
-    var wanted = [signals, listener.descriptor]
-    var deadline = watchdog
-    for client in clients {
-      wanted.append(client.socket.descriptor)
-      wanted += client.machine.descriptors
-      deadline = min(deadline, client.keeper.nextDeadline)
-    }
-    var polls = wanted.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
+    let deadline = clients.reduce(watchdog) { min($0, $1.deadline) }
     // Rounded up: a deadline is met late by a millisecond, never early in a busy loop. What must be
     // exact, the gate, is the kernel's.
     let span = deadline.since(BootClock.now()) + .nanoseconds(999_999)
     let timeout = deadline == .distantFuture ? -1 : Int32(clamping: span.milliseconds)
-    guard poll(&polls, nfds_t(polls.count), timeout) >= 0 || errno == EINTR else {
-      throw SystemFault("poll")
-    }
-    return polls.filter { $0.revents != 0 }.map(\.fd)
+    return try waiting.next(within: timeout)
   }
 
   private func admit() throws {
@@ -107,10 +118,10 @@ final class GuardLoop {
       _ = socket.send(GuardReply.unusable(words).bytes)
       return
     }
-    clients.append(
-      ServedClient(
-        socket, who, machine: LinuxMachine(isHonest: isHonest, heirs: heirs, gates: gates),
-        memory: memory, isConfined: false))
+    let machine = LinuxMachine(isHonest: isHonest, heirs: heirs, gates: gates)
+    let client = ServedClient(socket, who, machine: machine, memory: memory, isConfined: false)
+    clients.append(client)
+    try waitFor(client)
   }
 
   private func serve(_ client: ServedClient) throws {
@@ -173,6 +184,8 @@ final class GuardLoop {
 
   private func hangUp(_ client: ServedClient, isDead: Bool = false) throws {
     clients.removeAll { $0 === client }
+    for descriptor in client.awaited { waiting.remove(descriptor) }
+    client.awaited = []
     try client.keeper.clientGone(isDead: isDead)
     if clients.isEmpty { heirs.sockets = [] }
   }

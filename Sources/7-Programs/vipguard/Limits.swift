@@ -34,6 +34,8 @@ enum Limits {
   static let untold = 16 * 1024
   /// How long the log is spared a line that would say the same.
   static let silenceAboutTheSame = TimeSpan.seconds(60)
+  /// Descriptors that one turn hears of: three for each of 256 service addresses, and the rest.
+  static let readyOfTurn = 1024
   /// Events of one poll that are read from one source before the others have their turn.
   static let eventsOfTurn = 64
 }

@@ -1,3 +1,4 @@
+import Determinism
 import GuardProtocol
 import LinuxNetwork
 
@@ -9,6 +10,10 @@ final class ServedClient {
   let keeper: Keeper<LinuxMachine>
   /// Whether it may name only addresses of the guard's networks.
   var isConfined: Bool
+  /// Its descriptors that the guard waits for.
+  var awaited: [Int32] = []
+  /// The keeper's next one, as of its last turn.
+  var deadline = Instant.distantFuture
 
   init(
     _ socket: PacketSocket, _ peer: PacketSocket.Peer, machine: LinuxMachine, memory: TermMemory,

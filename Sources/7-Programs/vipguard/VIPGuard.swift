@@ -44,7 +44,7 @@ enum VIPGuard {
     defer { unlink(path) }
     try Privileges.keepTwo()
     raiseFileLimit()
-    let loop = GuardLoop(
+    let loop = try GuardLoop(
       listener, user: user, signals: signals, networks: networks, isHonest: isHonest)
     _ = process_notify("READY=1\nSTATUS=waits for kvnode at \(path)")
     try loop.run()

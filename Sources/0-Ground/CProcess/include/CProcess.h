@@ -65,6 +65,19 @@ void process_ignore_reload_signals(void);
 /// Closes a descriptor on a thread of its own, or here when there is no thread to be had.
 void process_close_aside(int descriptor);
 
+/// An empty set of descriptors to wait for (epoll(7)); negative: an errno(3).
+int process_waiting_set(void);
+
+/// Adds a descriptor to such a set; 0, or an errno(3).
+int process_waiting_add(int set, int descriptor);
+
+/// Takes a descriptor out of such a set.
+void process_waiting_remove(int set, int descriptor);
+
+/// Waits until some of the set can be read or have ended, for ever if `milliseconds` is -1. How
+/// many it wrote to `ready`, which has `room` for at least one; negative: an errno(3).
+int process_waiting_next(int set, int *ready, int room, int milliseconds);
+
 /// The most descriptors that one packet carries here.
 enum { process_passed_most = 64 };
 
