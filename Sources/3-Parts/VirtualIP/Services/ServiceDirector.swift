@@ -136,7 +136,7 @@ package struct ServiceDirector: Hashable, Sendable {
       return nil
     }
     guard let hold = entry.hold else {
-      guard isKnown(entry.service, at: now) else { return nil }
+      guard isKnown(entry, at: now) else { return nil }
       return ask(.pass(address, over: nil, next: next), entry, at: now)
     }
     let end = subleases.end(of: hold)
@@ -154,13 +154,19 @@ package struct ServiceDirector: Hashable, Sendable {
   }
 
   /// Whether all who could have a free address have said how they stand, or have had time to.
-  private mutating func isKnown(_ service: ServiceAddress, at now: Instant) -> Bool {
+  private mutating func isKnown(_ entry: ServiceEntry, at now: Instant) -> Bool {
+    let service = entry.service
+    // Nodes say nothing while there is no address: one that a new address names may well be there.
+    let isUnheard = service.nodes.contains { node in
+      guard let last = heard[node.number] else { return true }
+      return now >= last.at + times.silence
+    }
     let isOpen = heard.contains { number, heard in
       now < heard.at + times.silence && heard.report.health[service.address] == nil
         && (service.nodes.isEmpty || service.nodes.contains(NodeID(number)))
     }
     let since = free[service.address] ?? now
-    guard isOpen, now < since + times.silence else {
+    guard isOpen || (isUnheard && entry.past.isEmpty), now < since + times.silence else {
       free[service.address] = nil
       return true
     }

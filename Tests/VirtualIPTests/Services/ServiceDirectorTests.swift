@@ -1,0 +1,37 @@
+import ClientProtocol
+import Determinism
+import NetworkTypes
+import RaftTypes
+import Testing
+
+@testable import VirtualIP
+
+@Suite("The leader's part in service addresses")
+struct ServiceDirectorTests {
+  @Test(
+    "a cluster's first address waits for its preferred node, and not for ever",
+    arguments: [true, false])
+  func preferred(isThere: Bool) {
+    let address = IPAddress(bytes: [10, 0, 0, 1]) ?? .unspecified(.v4)
+    var service = ServiceAddress(address, name: "web", policy: .spread)
+    service.nodes = [NodeID(2), NodeID(1)]
+    let entries = [ServiceEntry(service)]
+    let times = ServiceTimes(electionMost: .milliseconds(600), heartbeat: .milliseconds(50))
+    var report = CandidateReport(life: 1, linger: times.sublease)
+    report.health[address] = ServiceHealth(.healthy)
+    var director = ServiceDirector(times)
+    director.lead(Term(1), at: Instant(nanoseconds: 0))
+
+    var now = Instant(nanoseconds: 60_000_000_000)
+    _ = director.take(report, from: NodeID(1), entries, at: now)
+    let early = director.decide(entries, drained: [], leader: NodeID(1), at: now)
+    #expect(early.isEmpty)
+
+    let node = NodeID(isThere ? 2 : 1)
+    if !isThere { now = now + times.silence }
+    _ = director.take(report, from: node, entries, at: now)
+    let late = director.decide(entries, drained: [], leader: NodeID(1), at: now)
+    let turn = ServiceOperation.Turn(node: node, life: 1, linger: times.sublease, reason: .free)
+    #expect(late == [ServiceOperation.pass(address, over: nil, next: turn)])
+  }
+}
