@@ -18,6 +18,8 @@ def inside(host: str, *words: str) -> list[str]:
 class Lab:
     """The services that a demonstration runs, and who holds their address."""
 
+    hosts: tuple[int, ...] = HOSTS
+
     def __init__(self, kvctl: str, data: Path, folder: Path) -> None:
         self.kvctl = kvctl
         self.data = data
@@ -31,7 +33,7 @@ class Lab:
 
     def control(self, *words: str) -> str:
         """Runs kvctl beside the clients."""
-        nodes = ",".join(f"10.77.0.1{n}:7379" for n in HOSTS)
+        nodes = ",".join(f"10.77.0.1{n}:7379" for n in self.hosts)
         command = inside("cl", self.kvctl, *words, "--endpoints", nodes)
         return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
