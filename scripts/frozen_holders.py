@@ -99,7 +99,7 @@ def main() -> None:
     if options.count:
         count(options.cluster)
         return
-    ask(options.cluster, "DELETE", "kv/counted")
+    ask(options.cluster, "PUT", "kv/counted", "0")
     command = [sys.executable, __file__, "--cluster", options.cluster, "--count"]
     counters = [
         subprocess.Popen(command, stdout=subprocess.PIPE, text=True) for _ in range(2)

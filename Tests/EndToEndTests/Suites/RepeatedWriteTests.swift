@@ -52,12 +52,7 @@ extension EndToEnd {
             "python3", "/\(path)/scripts/frozen_holders.py", "--rounds", "3", "--cluster",
             "\(cluster.endpoint(1))",
           ])
-        // Once in some eighty runs a counter does not come back from its last request in time.
-        withKnownIssue(isIntermittent: true) {
-          #expect(run.code == 0, "\(run.output)\(run.errors)")
-        } matching: { issue in
-          issue.description.contains("TimeoutExpired") || run.errors.contains("TimeoutExpired")
-        }
+        #expect(run.code == 0, "\(run.output)\(run.errors)")
       }
     }
   }

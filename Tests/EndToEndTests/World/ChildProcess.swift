@@ -35,8 +35,15 @@ final class ChildProcess: Sendable {
     words.append(nil)
     variables.append(nil)
     defer { for word in words + variables { free(word) } }
+    // The threads that run tests block all signals, and a child would inherit that.
+    var (attributes, none) = (posix_spawnattr_t(), sigset_t())
+    posix_spawnattr_init(&attributes)
+    defer { posix_spawnattr_destroy(&attributes) }
+    sigemptyset(&none)
+    posix_spawnattr_setsigmask(&attributes, &none)
+    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
     var pid: pid_t = 0
-    let code = posix_spawn(&pid, program, &actions, nil, words, variables)
+    let code = posix_spawn(&pid, program, &actions, &attributes, words, variables)
     guard code == 0 else { throw Unstarted(program: program, code: code) }
     self.pid = pid
   }
