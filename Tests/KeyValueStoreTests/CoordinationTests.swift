@@ -182,6 +182,18 @@ struct CoordinationTests {
     #expect(store.statistics.keys == 0)
   }
 
+  @Test("settling keeps to the bound on names, so that the state's snapshot can be read")
+  func settledTooMany() throws {
+    var store = raised()
+    let padding = String(repeating: "x", count: 240)
+    let refused = (100_000..<300_000).count { number in
+      apply(&store, Command(.settle(bytes("\(number)\(padding)"), sentAgo: 1)), time: 1)
+        != .settled(.notApplied)
+    }
+    #expect(refused > 0 && refused < 50_000)
+    #expect(try store.restored().stateHash == store.stateHash)
+  }
+
   @Test("names are forgotten after ten minutes, not before")
   func forgotten() {
     var store = raised()

@@ -59,10 +59,7 @@ struct OperationTable: StateTable {
       .answered(CommandResult(revision: revision, outcome: .refused(refusal)))
     }
     guard let known = operations[OperationName(key.name)] else {
-      guard bytes + key.name.count + Limits.answerBytes <= Limits.operationBytes else {
-        return refused(.tooManyOperations(wait: wait))
-      }
-      return .new
+      return lackOfRoom(for: key.name).map(refused) ?? .new
     }
     if isOwned(key.name, butNotBy: user) { return refused(.forbidden(.ownership)) }
     if known.answer == .never { return refused(.settled) }
@@ -76,6 +73,12 @@ struct OperationTable: StateTable {
     case .long(let revision): return refused(.answerForgotten(revision))
     case .never: return refused(.settled)
     }
+  }
+
+  /// Why a new name is not taken; nil: it is.
+  func lackOfRoom(for name: Bytes) -> StoreRefusal? {
+    let fits = bytes + name.count + Limits.answerBytes <= Limits.operationBytes
+    return fits ? nil : .tooManyOperations(wait: wait)
   }
 
   mutating func remember(_ result: CommandResult, for key: OperationKey, of user: String?) {

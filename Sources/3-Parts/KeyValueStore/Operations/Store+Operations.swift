@@ -29,6 +29,11 @@ extension Store {
     guard !contents.operations.isOwned(name, butNotBy: user) else {
       return result(.refused(.forbidden(.ownership)))
     }
+    if contents.operations.fate(of: name, sentAgo: sentAgo) == .unknown,
+      let refusal = contents.operations.lackOfRoom(for: name)
+    {
+      return result(.refused(refusal))
+    }
     return result(.settled(contents.operations.settle(name, sentAgo: sentAgo, by: user)))
   }
 
