@@ -35,7 +35,7 @@ lab_packages=(iproute2 nftables libfaketime)
 count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
-shell_sources=(scripts/{house.sh,benchmarks,budget,check,client-suites,compare-etcd,demo-failover,demo-haproxy,demo-postgres,demo-sessions,down,failover-soak,faultlab,fix,instructions,lab,package,stress,test,up} Jepsen-style/live-matrix .ci/run
+shell_sources=(scripts/{house.sh,address-trials,benchmarks,budget,check,client-suites,compare-etcd,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,down,failover-soak,faultlab,fix,instructions,lab,package,stress,test,up} Jepsen-style/live-matrix .ci/run
   scripts/packaging/{postinst,prerm,postrm})
 
 say() { printf '==> %s\n' "$*"; }
@@ -186,8 +186,8 @@ lint() {
     (
       cd "$root/scripts"
       ruff check --no-cache --quiet .
-      MYPYPATH=compare_etcd:demo_sessions mypy --cache-dir "$root/.build/mypy" \
-        --no-error-summary ./*.py compare_etcd/*.py demo_sessions/*.py
+      MYPYPATH=address_trials:compare_etcd:demo_sessions mypy --cache-dir "$root/.build/mypy" \
+        --no-error-summary ./*.py ./*/*.py
     )
   else
     say "no ruff or no mypy on PATH: the Python scripts were not checked"

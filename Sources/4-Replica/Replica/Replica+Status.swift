@@ -123,6 +123,9 @@ extension Replica {
     } else if hold.terms != nil, let reason = fitness.obstacle {
       remarks.append("could not hold the cluster's address: \(reason)")
     }
+    if store.services.drained.contains(settings.id) {
+      remarks.append("is drained, until kvctl node undrain \(settings.id.number)")
+    }
     let behind = store.appliedTime.milliseconds / 60_000
     let own = wallClock.milliseconds / 60_000
     if wallClock > .zero, behind > own + 1 {

@@ -19,6 +19,7 @@ enum DirectoryRemoval {
       try empty(path) { $0 != NodeDirectory.fileSystemsOwn }
       try removeDirectory(path)
     }
+    if !paths.isEmpty { try empty(directory) { $0 == RootPassword.name } }
     try removeDirectory(directory)
   }
 

@@ -5,9 +5,11 @@ internal import Glibc
 
 /// The password of root in a cluster that is closed from its beginning: a file beside the nodes.
 struct RootPassword {
+  static let name = "root-password"
+
   private let file: String
 
-  init(in directory: String) { file = directory + "/root-password" }
+  init(in directory: String) { file = "\(directory)/\(Self.name)" }
 
   var exists: Bool { access(file, F_OK) == 0 }
 

@@ -140,8 +140,9 @@ struct ClusterUp: AsyncParsableCommand {
     let option =
       usual ? "" : " --endpoints \(cluster.endpoints.map(\.description).joined(separator: ","))"
     let authority = CertificateFolder(in: cluster.nodes[0].data).authorityFile
+    let user = hint.isEmpty ? "" : " -u root"
     let curl =
-      Dialing.isEncrypted ? "curl --cacert \(authority) https://" : "curl http://"
+      Dialing.isEncrypted ? "curl\(user) --cacert \(authority) https://" : "curl http://"
     var printer = Printer()
     for line in [
       "the cluster serves at \(entry)", "",
