@@ -177,6 +177,7 @@ private struct Call {
     "DELETE /v1/kv": ("?prefix=a", ""), "GET /v1/watch": ("?prefix=a", ""),
     "POST /v1/txn": ("", #"{"success":[],"failure":[{"range":{"key":"a"}}]}"#),
     "POST /v1/compact": ("", #"{"revision":1}"#), "POST /v1/leases": ("", #"{"ttl":"10s"}"#),
+    "POST /v1/revision": ("", #"{"revision":1}"#),
     "POST /v1/leases/renew": ("", #"{"leases":[LEASE]}"#),
     "POST /v1/locks/{name}": ("", #"{"ttl":"10s"}"#), "DELETE /v1/locks/{name}": ("?token=5", ""),
     "POST /v1/elections/{name}": ("", #"{"ttl":"10s","value":"a"}"#),

@@ -122,7 +122,8 @@ extension EndToEnd {
         #expect(put.code == 0, "\(put.errors)")
         #expect(try await cluster.ctl("put", "a", "2", "--user", "root:wrong").code != 0)
         try cluster.kill(1)
-        let anew = try await cluster.kvctl(["cluster", "up", "--fresh", "--detach"] + cluster.layout)
+        let anew = try await cluster.kvctl(
+          ["cluster", "up", "--fresh", "--detach"] + cluster.layout)
         _ = try await cluster.kvctl(["cluster", "down", "--data", cluster.data])
         #expect(anew.code == 0, "\(anew.errors)")
       }

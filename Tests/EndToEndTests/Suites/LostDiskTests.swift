@@ -28,7 +28,7 @@ extension EndToEnd {
         }
         try await notes.hold(on: cluster, prefix: "d")
         try await cluster.converges()
-        #expect(try await cluster.canLose() == 1)
+        try await cluster.comesToLose(1)
       }
     }
 

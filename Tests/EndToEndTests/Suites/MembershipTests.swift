@@ -10,7 +10,7 @@ extension EndToEnd {
     @Test("a fourth and a fifth node join under writers, and the cluster may lose one more")
     func grow() async throws {
       try await Cluster.use { cluster in
-        #expect(try await cluster.canLose() == 1)
+        try await cluster.comesToLose(1)
         let clients = cluster.ids.map { cluster.client(at: cluster.endpoint($0)) }
         let notes = try await Writers.during(clients, prefix: "g") { writers in
           for id in 4...5 {
@@ -24,7 +24,7 @@ extension EndToEnd {
         }
         #expect(notes.errors.isEmpty, "\(notes.errors)")
         try await notes.hold(on: cluster, prefix: "g")
-        #expect(try await cluster.canLose() == 2)
+        try await cluster.comesToLose(2)
         try await cluster.converges([1, 2, 3, 4, 5])
       }
     }
@@ -136,7 +136,7 @@ extension EndToEnd {
         for id in stay { try cluster.start(id) }
         for id in stay { try await cluster.sees(id, expected) }
         try await cluster.converges(stay)
-        #expect(try await cluster.canLose() == 1)
+        try await cluster.comesToLose(1)
       }
     }
 

@@ -69,4 +69,11 @@ extension Cluster {
   }
 
   func canLose() async throws -> Int { try await client.status().canLose }
+
+  /// Until so many may fail: a voter counts only once the leader has heard that it keeps up.
+  func comesToLose(_ count: Int) async throws {
+    _ = try await eventually("\(count) more may fail") {
+      (try? await canLose()) == count ? true : nil
+    }
+  }
 }

@@ -12,7 +12,7 @@ enum NodeDirectory {
   static func isOurs(_ name: String) -> Bool {
     let names = [
       "identity", "identity.partial", "ballot", "reserve", "wal", "snapshots", NodeFile.name,
-      "kvnode.log", "users-sign-in",
+      "kvnode.log", "addresses", "users-sign-in",
     ]
     return isNothing(name) || names.contains(name) || name.hasPrefix("before-epoch-")
   }
