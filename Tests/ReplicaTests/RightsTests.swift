@@ -153,4 +153,12 @@ struct RightsTests {
     #expect(trio.stored(leader, "a\(leader)") == "x")
     #expect(trio.error(leader, tag + 1)?.code == .permissionDenied)
   }
+
+  @Test("what the leader proposes by itself counts, also when the cluster is closed on its way")
+  func ownCommands() throws {
+    var (trio, leader, _) = closed()
+    change(&trio, leader, [.disable])
+    let command = try Command(decoding: trio[leader].replica.ownCommand(.timePasses))
+    #expect(command.caller == .cluster)
+  }
 }

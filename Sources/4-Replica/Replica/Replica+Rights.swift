@@ -64,9 +64,10 @@ extension Replica {
     .badRequest, "a client cannot say for whom the command is", outcome: .notApplied,
     retryable: false)
 
-  /// What the cluster does by itself needs nobody's rights.
+  /// What the cluster does by itself needs nobody's rights. It says so while nobody asks, too:
+  /// users may have to sign in by the time that the command is applied.
   func ownCommand(_ operation: Command.Operation) -> Bytes {
-    Command(operation, caller: store.asksWhoCalls ? .cluster : nil).encoded()[...]
+    Command(operation, caller: store.level > Level(2) ? .cluster : nil).encoded()[...]
   }
 
   /// Rights have changed: ends the watches of those who may not watch any more.

@@ -279,7 +279,10 @@ package struct Replica: Sendable {
     for appended in done.appended { wasAppended(appended) }
     if !done.committed.isEmpty { apply(done.committed) }
     if let seldom = done.seldom {
-      for refused in seldom.refusedProposals { wasRefused(refused) }
+      for refused in seldom.refusedProposals {
+        upkeepWasRefused(refused.ticket)
+        wasRefused(refused)
+      }
       if let quarantine = seldom.quarantine { quarantined(quarantine) }
       for refused in seldom.refusedChanges { wasRefused(refused) }
     }

@@ -34,6 +34,15 @@ extension Replica {
     proposals.insert(Proposal(ticket: Self.upkeepTicket, payload: .command(command)), at: 0)
   }
 
+  /// What the log has not heard of the leases' clock does not count: renewals would begin in the
+  /// past, and end early.
+  mutating func upkeepWasRefused(_ ticket: Ticket) {
+    if ticket == Self.upkeepTicket {
+      leaseClock = LeaseClock()
+      passLeases()
+    }
+  }
+
   private var mayEndLeases: Bool {
     guard case .leader(let leadership) = core.role, !isStopping else { return false }
     return store.appliedIndex >= leadership.termStart
