@@ -104,4 +104,17 @@ struct LockRequestTests {
       after: WatchPosition(after), WatchQuery(range: query.range))
     #expect(news.revisions.count == 1)
   }
+
+  @Test("a node that gives up takes the place away, unless its client has come again elsewhere")
+  func named() throws {
+    for hasReturned in [false, true] {
+      var cluster = Cluster()
+      var first = LockRequest(name: Bytes("job".utf8), timeToLive: 10_000, key: [1])
+      var again = first
+      let granted = cluster.run(&first, from: first.begin())
+      if hasReturned { #expect(cluster.run(&again, from: again.begin()) == granted) }
+      _ = cluster.ask(try #require(first.surrender))
+      #expect(cluster.store.statistics.keys == (hasReturned ? 1 : 0))
+    }
+  }
 }

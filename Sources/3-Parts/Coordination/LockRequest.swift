@@ -88,7 +88,18 @@ package struct LockRequest: Sendable {
     return ClientError(.locked, reason, outcome: .notApplied, retryable: true)
   }
 
-  package var surrender: ClientRequest? { lease.map { .lease(.revoke($0)) } }
+  /// Gives up the place in the queue. A request with a name may have come again, at another node,
+  /// and have the lock by now: its place goes only if nobody has put it a second time.
+  package var surrender: ClientRequest? {
+    guard let lease else { return nil }
+    guard key != nil else { return .lease(.revoke(lease)) }
+    let own = KeyRange.key(placeKey(of: lease))
+    return .command(
+      .transaction(
+        Transaction(
+          compare: [Comparison(range: own, relation: .equal, target: .version(1))],
+          success: [.delete(Delete(range: own))], failure: [])))
+  }
 
   /// The next step, given what the cluster answered to the last one.
   package mutating func hear(_ reply: ClientReply.Body) -> Step {
@@ -125,8 +136,12 @@ package struct LockRequest: Sendable {
 
   private var places: KeyRange { .prefix(name + Array("/".utf8)) }
 
+  private func placeKey(of lease: LeaseID) -> Bytes {
+    name + Array("/\(String(lease.number, radix: 16))".utf8)
+  }
+
   private func queue(as lease: LeaseID) -> ClientRequest {
-    let key = name + Array("/\(String(lease.number, radix: 16))".utf8)
+    let key = placeKey(of: lease)
     return .command(
       .transaction(
         Transaction(

@@ -81,6 +81,23 @@ extension EndToEnd {
       }
     }
 
+    @Test("who waits for a lock keeps the place when the node dies")
+    func place() async throws {
+      try await Cluster.use { cluster in
+        let wish = LockRequest(timeToLive: .seconds(60), wait: .seconds(30))
+        let first = try await cluster.client.lock("l", wish)
+        async let waiting = cluster.client.lock("l", wish)
+        _ = try await eventually("the second one waits") {
+          try await cluster.everything("l/").count == 2 ? true : nil
+        }
+        try cluster.kill(try await cluster.leader())
+        try await cluster.serves()
+        try await first.release()
+        let second = try await waiting
+        #expect(second.token.number == first.token.number + 1)
+      }
+    }
+
     @Test("kvctl lock passes on how its command ended, and ends it when the lock is lost")
     func command() async throws {
       try await Cluster.use(nodes: 1) { cluster in

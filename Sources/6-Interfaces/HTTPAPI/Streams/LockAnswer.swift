@@ -63,6 +63,7 @@ final class LockAnswer: AnswerSource, ReplyReceiver, Subscriber {
     guard !isOver else { return }
     // The client has gone: nobody must wait for its turn.
     finish(keepsPlace: isNamed)
+    if isNamed, let surrender = lock.surrender { after(Self.timeToReturn) { $0.ask(surrender) } }
   }
 
   func deliver(_ reply: ClientReply, tag: UInt64) {
@@ -106,6 +107,7 @@ final class LockAnswer: AnswerSource, ReplyReceiver, Subscriber {
   /// A change that this node missed is found by looking again.
   private static let longestLook: UInt32 = 10_000
   private static let patienceOfCalls: UInt32 = 5_000
+  private static let timeToReturn = TimeAmount.seconds(1)
   private static let pause = TimeAmount.milliseconds(100)
 
   private func ask(_ request: ClientRequest) {

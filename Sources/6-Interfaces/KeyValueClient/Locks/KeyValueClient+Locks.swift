@@ -10,23 +10,25 @@ extension KeyValueClient {
   ) async throws(ClientError) -> HeldLock {
     let name = name.storedBytes
     let end = ContinuousClock.now + request.wait
+    // Under its name a request that comes again finds its place in the queue.
+    var place = names.next(at: .now)
     while true {
       let sent = ContinuousClock.now
       let left = Swift.max(.zero, end - sent)
       let grant: LockGrant
       do throws(ClientError) {
         grant = try await perform(
-          .lock(name, request, wait: left), .write(ifUnknown: .fail)
+          .lock(name, request, wait: left), .write(ifUnknown: .fail), named: place
         ) { reply throws(ReplyFault) in
           try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
             try ReplyReader.grant(&scanner)
           }
         }
       } catch {
-        // A node that was lost keeps nobody's place. If it took the lock for us, nobody renews it.
-        guard error.outcome == .unknown, left > Limits.leastAttempt, !Task.isCancelled else {
-          throw error
-        }
+        let isPlaceLost = error.code == .leaseNotFound
+        guard error.outcome == .unknown || isPlaceLost, left > Limits.leastAttempt, !Task.isCancelled
+        else { throw error }
+        if isPlaceLost { place = names.next(at: .now) }
         continue
       }
       return try await hold(name, grant, request.timeToLive, sent: sent)

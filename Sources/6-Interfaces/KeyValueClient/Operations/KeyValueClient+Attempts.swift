@@ -18,8 +18,9 @@ extension KeyValueClient {
   ///
   /// Invariant: once one attempt's outcome was unknown, no later refusal may claim `notApplied` for
   /// the operation as a whole.
+  /// - Parameter given: the name of a write that the caller sends again by itself.
   func perform<Answer>(
-    _ request: HTTPRequest, _ effect: Effect,
+    _ request: HTTPRequest, _ effect: Effect, named given: String? = nil,
     _ decode: (HTTPReply) throws(ReplyFault) -> Answer
   ) async throws(ClientError) -> Answer {
     try enter()
@@ -31,7 +32,7 @@ extension KeyValueClient {
       configuration.endpoints, preferred: preference.current(at: clock.now))
     var isUnknown = false
     var attempts = 0
-    var name = effect.takesName ? names.next(at: clock.now) : nil
+    var name = effect.takesName ? names.next(at: clock.now) : given
     while true {
       let endpoint = itinerary.current
       let failure: AttemptFailure
@@ -51,7 +52,7 @@ extension KeyValueClient {
       attempts += 1
       isUnknown = isUnknown || failure.error.outcome == .unknown
       var isAllowed = effect.allowsResending(after: failure.error)
-      if !isAllowed, name != nil, failure.error.isLostReply {
+      if !isAllowed, effect.takesName, name != nil, failure.error.isLostReply {
         isAllowed = await areNamesHeeded(until: deadline)
       }
       guard isAllowed, !Task.isCancelled else {
