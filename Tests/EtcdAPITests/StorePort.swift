@@ -18,6 +18,7 @@ final class StorePort: EtcdPort {
 
   let cluster: ClusterID? = ClusterID(7, epoch: 1)
   var oldestRevision: Revision { store.oldestRevision }
+  let isEncrypted = false
   var keyHash: UInt64 { store.keyHash }
 
   var stamp: ReplyStamp {

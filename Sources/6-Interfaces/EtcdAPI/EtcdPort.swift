@@ -11,6 +11,8 @@ package protocol EtcdPort: CallPort {
   var ownStatus: NodeStatus { get }
   /// Nil while none is known.
   var leader: NodeID? { get }
+  /// Whether clients are served over TLS alone.
+  var isEncrypted: Bool { get }
   /// Equal on all nodes that have the same versions of the same keys.
   var keyHash: UInt64 { get }
 }

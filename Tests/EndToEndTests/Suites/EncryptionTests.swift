@@ -39,6 +39,14 @@ extension EndToEnd {
         let got = try await cluster.kvctl(["get", "greeting", "--endpoints", places])
         #expect(got.code == 0, "\(got.errors)")
         #expect(got.output.hasPrefix("hello"))
+        // These turn to the addresses that the nodes tell.
+        _ = try await eventually("all nodes have met") {
+          (try? await cluster.encryptedClient().status().canLose) == 1 ? true : nil
+        }
+        for words in [["snapshot", "save", cluster.folder.path + "/saved"], ["leader", "move"]] {
+          let run = try await cluster.kvctl(words + ["--endpoints", places])
+          #expect(run.code == 0, "\(words): \(run.errors)")
+        }
       }
     }
 
@@ -120,7 +128,8 @@ extension EndToEnd {
         let password = Folder.text(cluster.data + "/root-password").dropLast()
         let put = try await cluster.ctl("put", "a", "1", "--user", "root:\(password)")
         #expect(put.code == 0, "\(put.errors)")
-        #expect(try await cluster.ctl("put", "a", "2", "--user", "root:wrong").code != 0)
+        let wrong = try await cluster.ctl("status", "--user", "root:wrong")
+        #expect(wrong.code != 0 && wrong.errors.contains("password"), "\(wrong.errors)")
         try cluster.kill(1)
         let anew = try await cluster.kvctl(
           ["cluster", "up", "--fresh", "--detach"] + cluster.layout)

@@ -52,12 +52,13 @@ enum ClusterService {
     var header = questions.header(of: reply)
     header.revision = nil
     writer.write(header)
+    let scheme = questions.port.isEncrypted ? "https" : "http"
     for member in view.membership.members.values {
       writer.write(2) {
         $0.write(1, member.id.number)
         $0.write(2, "\(member.id)")
-        $0.write(3, "http://\(member.peerAddress)")
-        $0.write(4, "http://\(member.clientAddress)")
+        $0.write(3, "\(scheme)://\(member.peerAddress)")
+        $0.write(4, "\(scheme)://\(member.clientAddress)")
         $0.write(5, !view.membership.isVoter(member.id))
       }
     }

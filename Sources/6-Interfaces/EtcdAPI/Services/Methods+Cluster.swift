@@ -23,7 +23,7 @@ extension Methods {
       unary: MaintenanceService.status),
     Method(
       "/etcdserverpb.Maintenance/Alarm", at: "/maintenance/alarm", takes: .alarmRequest,
-      for: .root, unary: MaintenanceService.alarm),
+      unary: MaintenanceService.alarm),
     Method(
       "/etcdserverpb.Maintenance/Defragment", at: "/maintenance/defragment", for: .root,
       unary: MaintenanceService.defragment),

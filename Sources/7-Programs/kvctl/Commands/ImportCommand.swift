@@ -46,7 +46,7 @@ struct ImportCommand: AsyncParsableCommand {
       load.format = load.format ?? .ndjson
       return try await load.run()
     }
-    let places = try ConnectionOptions.resolve(load.endpoints)
+    let places = try load.access.resolve(load.endpoints)
     guard !places.contains(endpoint) else {
       throw CommandFailure("\(endpoint) is the cluster that the keys go to", status: .usage)
     }

@@ -47,6 +47,7 @@ struct LoadCommand: AsyncParsableCommand {
   @Option(
     help: ArgumentHelp("Where to connect, as for the other commands.", valueName: "host:port,…"))
   var endpoints: String?
+  @OptionGroup var access: AccessOptions
   @Option(help: ArgumentHelp("Give up a record after this long.", valueName: "time"))
   var timeout = TimeText(.seconds(60))
   @OptionGroup var output: OutputOptions
@@ -60,7 +61,7 @@ struct LoadCommand: AsyncParsableCommand {
   func run() async throws {
     let client = KeyValueClient(
       ClientConfiguration(
-        toward: try ConnectionOptions.resolve(endpoints), deadline: timeout.duration))
+        toward: try access.resolve(endpoints), deadline: timeout.duration))
     let resuming: LoadState? = try state.flatMap { path throws(CommandFailure) in
       try LoadState.read(path)
     }

@@ -79,7 +79,7 @@ struct LoginCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "login", abstract: "Signs in, and stays so for some hours.",
     discussion: """
-      Keeps a token in ~/.config/quoin/login, for this cluster alone. It ends after twelve hours, \
+      Keeps a token in ~/.config/quoin/login, for these endpoints alone. It ends after twelve hours, \
       with kvctl logout, and when the user gets another password or other rights.
       """)
 
@@ -87,8 +87,8 @@ struct LoginCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let endpoints = try ConnectionOptions.places(connection.endpoints)
-    let password = try SignIn.password(of: name)
+    let endpoints = try connection.access.places(connection.endpoints)
+    let (name, password) = try SignIn.nameAndPassword(connection.access.user ?? name)
     var configuration = ClientConfiguration(
       toward: endpoints, deadline: connection.timeout.duration)
     configuration.credentials = .password(user: name, password: password)
@@ -104,6 +104,6 @@ struct LogoutCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    try LoginFile.keep(nil, for: try ConnectionOptions.places(connection.endpoints))
+    try LoginFile.keep(nil, for: try connection.access.places(connection.endpoints))
   }
 }

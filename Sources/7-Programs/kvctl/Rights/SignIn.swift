@@ -12,11 +12,14 @@ enum SignIn {
     guard let text = user ?? variable("QUOIN_USER") else {
       return LoginFile.token(for: endpoints).map { .token($0) }
     }
-    if let colon = text.firstIndex(of: ":") {
-      return .password(
-        user: String(text[..<colon]), password: String(text[text.index(after: colon)...]))
-    }
-    return .password(user: text, password: try password(of: text))
+    let (name, password) = try nameAndPassword(text)
+    return .password(user: name, password: password)
+  }
+
+  /// Of `NAME:PASSWORD`, or of a name whose password is looked or asked for.
+  static func nameAndPassword(_ text: String) throws(CommandFailure) -> (String, String) {
+    guard let colon = text.firstIndex(of: ":") else { return (text, try password(of: text)) }
+    return (String(text[..<colon]), String(text[text.index(after: colon)...]))
   }
 
   private static func variable(_ name: String) -> String? {

@@ -82,6 +82,10 @@ struct SnapshotRestore: ParsableCommand {
     }
     try printer.line("revisions  go on after \(restoration.state.revision.number)")
     try printer.flush()
+    guard restoration.state.asksWhoCalls else { return }
+    Terminal.complain(
+      "users must sign in as before, but connections are plain: once it runs, encrypt it with "
+        + "kvctl cluster secure --data \(data) --user root")
   }
 
   private func chosenID() throws(CommandFailure) -> RestoreID {

@@ -19,6 +19,7 @@ struct SnapshotSave: AsyncParsableCommand {
   @Option(
     help: ArgumentHelp("Where to connect, as for the other commands.", valueName: "host:port,…"))
   var endpoints: String?
+  @OptionGroup var access: AccessOptions
   @Option(
     help: ArgumentHelp(
       "Give up when it is not written, or nothing of it comes, for so long.", valueName: "time"))
@@ -27,7 +28,7 @@ struct SnapshotSave: AsyncParsableCommand {
 
   func run() async throws {
     Interruption.watch()
-    let endpoints = try ConnectionOptions.resolve(endpoints)
+    let endpoints = try access.resolve(endpoints)
     // Before the snapshot is taken: a FILE that cannot be written costs nobody anything.
     let target = try file.map { path throws(CommandFailure) in try SnapshotTarget(path) }
     do {

@@ -10,7 +10,7 @@ extension ClusterView {
   /// else where it answered before.
   func endpoint(of id: NodeID, within timeout: Duration) async -> Endpoint? {
     if let node = status.nodes.first(where: { $0.id == id }),
-      let told = Endpoint(node.clientAddress)
+      let told = Endpoint(node.clientAddress)?.secured(as: asked[0].endpoint)
     {
       let client = KeyValueClient(
         ClientConfiguration(toward: [told], deadline: timeout, replyTimeout: timeout))

@@ -51,26 +51,15 @@ extension ClusterView {
   static func gather(
     _ endpoints: [Endpoint], timeout: Duration
   ) async throws(CommandFailure) -> ClusterView {
-    let answers = await withTaskGroup(of: (Int, Answer?).self) { group in
+    let results = await withTaskGroup(of: (Int, Result<Answer, ClientError>).self) { group in
       for (place, endpoint) in endpoints.enumerated() {
-        group.addTask {
-          let client = KeyValueClient(
-            ClientConfiguration(toward: [endpoint], deadline: timeout, replyTimeout: timeout))
-          guard let (status, document) = try? await client.statusDocument() else {
-            return (place, nil)
-          }
-          let node = try? await client.node().id
-          return (
-            place, Answer(endpoint: endpoint, status: status, document: document, node: node)
-          )
-        }
+        group.addTask { (place, await ask(endpoint, timeout)) }
       }
-      var found: [(Int, Answer)] = []
-      for await (place, answer) in group {
-        if let answer { found.append((place, answer)) }
-      }
+      var found: [(Int, Result<Answer, ClientError>)] = []
+      for await result in group { found.append(result) }
       return found.sorted { $0.0 < $1.0 }.map(\.1)
     }
+    let answers = results.compactMap { try? $0.get() }
     if let one = answers.first?.status.cluster,
       let other = answers.first(where: { $0.status.cluster.number != one.number })
     {
@@ -79,11 +68,32 @@ extension ClusterView {
           + "\(other.endpoint); name the endpoints of one", status: .usage)
     }
     guard let view = ClusterView(answers) else {
+      // A node that refuses, or that is not trusted, is there all the same.
+      for case .failure(let error) in results
+      where [.unauthenticated, .badRequest].contains(error.code)
+        || error.message.contains("certificate") || error.message.contains("TLS")
+      {
+        throw CommandFailure(error.message, status: Departure.status(of: error))
+      }
       let asked = endpoints.map(\.description).joined(separator: ", ")
       throw CommandFailure(
         "no node answers at \(asked): start the cluster (kvctl cluster up) or name --endpoints",
         status: .unavailable)
     }
     return view
+  }
+
+  private static func ask(
+    _ endpoint: Endpoint, _ timeout: Duration
+  ) async -> Result<Answer, ClientError> {
+    let client = KeyValueClient(
+      ClientConfiguration(toward: [endpoint], deadline: timeout, replyTimeout: timeout))
+    do throws(ClientError) {
+      let (status, document) = try await client.statusDocument()
+      let node = try? await client.node().id
+      return .success(Answer(endpoint: endpoint, status: status, document: document, node: node))
+    } catch {
+      return .failure(error)
+    }
   }
 }

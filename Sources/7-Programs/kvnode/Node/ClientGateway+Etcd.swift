@@ -17,6 +17,8 @@ extension ClientGateway: EtcdPort {
 
   var ownStatus: NodeStatus { condition.status }
 
+  var isEncrypted: Bool { security?.isForAllClients ?? false }
+
   var keyHash: UInt64 { replica?.replica.store.keyHash ?? 0 }
 }
 

@@ -42,6 +42,8 @@ final class NodeSecurity {
   /// When the first certificate ends, in seconds since 1970; nil: nothing is encrypted.
   var end: Double? { certificates?.end.timeIntervalSince1970 }
 
+  var isForAllClients: Bool { modes.clients == .on }
+
   func stop() { clock?.cancel() }
 
   /// The servers of this life of the node.

@@ -1,0 +1,48 @@
+internal import ArgumentParser
+internal import KeyValueClient
+
+/// Whom a command trusts, and as whom it asks.
+struct AccessOptions: ParsableArguments {
+  @Option(
+    name: .customLong("cacert"),
+    help: ArgumentHelp(
+      "Who must have signed the nodes' certificates.",
+      discussion: """
+        Connections are encrypted then, as with endpoints of https://. Default: $QUOIN_CACERT; for \
+        a node on this machine, what its directory holds.
+        """, valueName: "file"))
+  var authorityFile: String?
+  @Option(
+    name: .customLong("cert"),
+    help: ArgumentHelp(
+      "This user's certificate; default $QUOIN_CERT.", valueName: "file"))
+  var certificateFile: String?
+  @Option(
+    name: .customLong("key"),
+    help: ArgumentHelp("The key to it; default $QUOIN_KEY.", valueName: "file"))
+  var keyFile: String?
+
+  @Option(
+    help: ArgumentHelp(
+      "As whom to ask, where users must sign in.",
+      discussion: """
+        Default: $QUOIN_USER, else what `kvctl login` has kept. A name without a password takes it \
+        from the file $QUOIN_PASSWORD_FILE, or asks for it.
+        """, valueName: "name[:password]"))
+  var user: String?
+
+  /// Where to ask; from now on this process encrypts as they need it.
+  func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
+    try Dialing.encrypt(authority: authorityFile, certificate: certificateFile, key: keyFile)
+    return try ConnectionOptions.places(endpoints)
+  }
+
+  /// The same; and this process asks as that user, or as the one who is usual there.
+  func resolve(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
+    let places = try places(endpoints)
+    if ClientCredentials.ofProcess == nil {
+      ClientCredentials.ofProcess = try SignIn.credentials(user, places)
+    }
+    return places
+  }
+}
