@@ -123,6 +123,7 @@ extension Replica {
     } else if hold.terms != nil, let reason = fitness.obstacle {
       remarks.append("could not hold the cluster's address: \(reason)")
     }
+    if let backupFault { remarks.append("cannot make backups: \(backupFault.prefix(200))") }
     if store.services.drained.contains(settings.id) {
       remarks.append("is drained, until kvctl node undrain \(settings.id.number)")
     }

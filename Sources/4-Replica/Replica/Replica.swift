@@ -50,6 +50,7 @@ package struct Replica: Sendable {
   var held: [Outbound] = []
   var ballotsInFlight = 0
   var diskIsFull = false
+  var backupFault: String?
   var diskBytes: UInt64 = 0
   package internal(set) var memoryIsShort = false
 
@@ -175,6 +176,7 @@ package struct Replica: Sendable {
       sharing.repeatAll()
       inputs.append(.peerDisk(peer, disk))
     case .peerLevel(let peer, let level): levels[peer] = level
+    case .backupFault(let fault): backupFault = fault
     case .copyMet(let node, let address): copies.met(node, at: address, now)
     case .unsent(let frame, let peer): notSent(frame, to: peer)
     case .call(let call, let tag):

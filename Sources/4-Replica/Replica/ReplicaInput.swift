@@ -20,6 +20,8 @@ package enum ReplicaInput: Sendable {
   /// A second process says that it is this member, on the same disk: the one at this address was
   /// refused, or is why this node was. Repeated while both run.
   case copyMet(NodeID, at: String)
+  /// Why this node's backups fail; nil: they work again.
+  case backupFault(String?)
   /// This frame will certainly not reach its peer.
   case unsent(PeerFrame, to: NodeID)
   /// A client of this node asks; the answer carries the same tag.

@@ -1,4 +1,5 @@
 package import Backups
+internal import Glibc
 package import KeyValueStore
 package import RaftTypes
 internal import Synchronization
@@ -48,6 +49,18 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
+  /// Without the file's name, which is another each time, and without advice that is for a log.
+  private static func words(_ error: any Error) -> String {
+    switch (error as? FileFault).map(LogFault.file) ?? error as? LogFault {
+    case .diskFull, .file(.noSpace): "the disk of backup.to is full"
+    case .file(.notFound): "the directory of backup.to is not there: make it, for the node's user"
+    case .file(.io(_, let operation, let code)):
+      "\(operation) in backup.to: \(String(cString: strerror(code)))"
+    case .damaged: "a file is not read back as it was written"
+    case _: "\(error)"
+    }
+  }
+
   /// As of now.
   package var report: Report { state.withLock { $0.report } }
 
@@ -84,7 +97,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     } catch {
       state.withLock {
         $0.plan?.lostEntries()
-        $0.report.fault = "\(error)"
+        $0.report.fault = Self.words(error)
       }
     }
     guard state.withLock({ $0.plan?.beginSnapshot(at: index, now: now) }) == true else { return }
@@ -101,7 +114,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       try writer.prune(keeping: keep)
       state.withLock { $0.report = Report(made: now, files: $0.report.files + 1) }
     } catch {
-      state.withLock { $0.report.fault = "\(error)" }
+      state.withLock { $0.report.fault = Self.words(error) }
     }
   }
 }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import Backups
 internal import ClientProtocol
+internal import Glibc
 internal import KeyValueClient
 internal import KeyValueStore
 internal import PosixStorage
@@ -49,6 +50,9 @@ struct RestoreCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
+    if let file, access(file, F_OK) == 0 {
+      throw CommandFailure("\(file) exists: name a new file", status: .usage)
+    }
     let state = try read()
     let store = state.store
     if at != nil, state.isLast {

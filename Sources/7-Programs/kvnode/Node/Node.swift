@@ -109,6 +109,7 @@ final class Node: RunningNode {
     if let settings = configuration.backups {
       let backups = NodeBackups(settings, disk.recovery.identity, on: loop, log: log)
       backups.state = { [weak replica] in replica?.replica.backup }
+      backups.tell = { [weak replica] in replica?.offer(.backupFault($0)) }
       replica.followEntries = backups.take
       gateway.backups = backups
     }

@@ -13,6 +13,8 @@ import WriteAheadLog
 final class NodeBackups {
   /// The node's state; nil while it has none to rely on.
   var state: () -> (SnapshotDescriptor, StoreView)? = { nil }
+  /// Hears when `fault` has changed.
+  var tell: (String?) -> Void = { _ in }
   /// Why backups fail; nil: they do not.
   private(set) var fault: String?
   /// When the newest snapshot was begun, in seconds since 1970.
@@ -56,8 +58,9 @@ final class NodeBackups {
     let report = workers.report
     runCommand(files: report.files)
     let now = report.fault ?? copyFault
-    if let now, fault == nil { log.error("backups to \(settings.directory) fail: \(now)") }
+    if let now, now != fault { log.error("backups to \(settings.directory) fail: \(now)") }
     if now == nil, fault != nil { log.notice("backups to \(settings.directory) work again") }
+    if now != fault { tell(now) }
     fault = now
     next = loop.assumeIsolated().scheduleTask(in: .seconds(1)) { [weak self] in self?.look() }
   }
@@ -88,7 +91,8 @@ final class NodeBackups {
       guard outcome != nil || loop.now >= running.end else { return }
       if outcome == nil { running.run.kill() }
       if outcome == true { copied = running.files }
-      copyFault = outcome == true ? nil : "\(command) failed, or took more than an hour"
+      let ending = outcome == nil ? "took more than an hour" : "did not exit with 0"
+      copyFault = outcome == true ? nil : "\(command) \(ending)"
       copy = nil
     }
     // One that fails is tried again when files are written, not every second.
