@@ -8,6 +8,8 @@ struct ServiceSegment {
   private struct Answer {
     let hold: UInt64
     var until: Instant
+    /// Its guard is gone: it is about to end.
+    var isOrphan = false
   }
 
   // By place.
@@ -33,7 +35,13 @@ struct ServiceSegment {
   /// `place` goes on answering, if it does for this hold.
   mutating func renew(_ address: IPAddress, _ place: Int, _ hold: UInt64, until: Instant) {
     guard answers[place][address]?.hold == hold else { return }
-    _ = answers[place].update(address) { $0.until = max($0.until, until) }
+    _ = answers[place].update(address) { $0 = Answer(hold: hold, until: max($0.until, until)) }
+  }
+
+  mutating func orphanAll(_ place: Int) { answers[place].updateAll { $1.isOrphan = true } }
+
+  func isOrphan(_ address: IPAddress, at now: Instant) -> Bool {
+    holders(of: address, at: now).contains { answers[$0][address]?.isOrphan == true }
   }
 
   mutating func shut(_ address: IPAddress, _ place: Int) { answers[place].remove(address) }

@@ -117,6 +117,7 @@ extension World {
     guard node.isUp else { return }
     note("!!", "\(node.id) loses the guard of its services")
     tally.faults.add(.guardLoss)
+    serviceSegment.orphanAll(node.place)
     guards[node.place].life += 1
     for address in services.map(\.address) { hostSays(node, address, .guardGone) }
   }
@@ -196,7 +197,7 @@ extension World {
       let holders = serviceSegment.holders(of: service.address, at: now).map { nodes[$0].id }
       // What an operator asked for happens once the node can take it.
       let isAwaited = entry.wish.map { canServe($0) && !isPooled(service, at: $0, table) } ?? false
-      guard !isAwaited else { return false }
+      guard !isAwaited, !serviceSegment.isOrphan(service.address, at: now) else { return false }
       let isThere = service.policy != .leader || hold.node == leader?.id
       // A node that was dismissed keeps what it holds until its time is up.
       return isThere && !hold.isRecalled && canServe(hold.node) && holders == [hold.node]
