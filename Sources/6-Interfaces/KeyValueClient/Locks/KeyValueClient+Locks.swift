@@ -26,7 +26,8 @@ extension KeyValueClient {
         }
       } catch {
         let isPlaceLost = error.code == .leaseNotFound
-        guard error.outcome == .unknown || isPlaceLost, left > Limits.leastAttempt, !Task.isCancelled
+        guard error.outcome == .unknown || isPlaceLost, left > Limits.leastAttempt,
+          !Task.isCancelled
         else { throw error }
         if isPlaceLost { place = names.next(at: .now) }
         continue

@@ -51,7 +51,8 @@ struct ClusterSecure: AsyncParsableCommand {
     if let own = nodes.lazy.compactMap(\.client).first, connection.endpoints == nil {
       Dialing.encrypt(asNodeIn: nodes[0].data)
       client = KeyValueClient(
-        ClientConfiguration(toward: [own], deadline: connection.timeout.duration))
+        ClientConfiguration(
+          toward: try connection.access.resolve("\(own)"), deadline: connection.timeout.duration))
     } else {
       client = try connection.client()
     }
