@@ -17,10 +17,27 @@ extension Replica {
     if isNew { followTable() }
     guard services.isInUse else { return }
     effects.services += services.holder?.tend(at: now) ?? []
+    turnToNewLeader()
     reportHealth()
     direct(isNew)
     // What was asked and proposed just now need not wait for the next turn.
     while hasInputs { stepCore() }
+  }
+
+  /// A new leader is asked at once. The election has used up much of the sublease, and waiting for
+  /// the answer of a silent one could use up the rest.
+  private mutating func turnToNewLeader() {
+    guard let leader = core.leader, leader != services.leader else { return }
+    services.leader = leader
+    for ticket in calls.tickets {
+      guard let call = calls[ticket], case .own = call.origin,
+        case .forwarded(let asked) = call.stage, asked != leader
+      else { continue }
+      fail(
+        ticket,
+        ClientError(.notLeader, "another node leads now", outcome: .notApplied, retryable: true))
+    }
+    services.holder?.askSoon(at: now)
   }
 
   /// Asks the leader, and tells it how this node stands.

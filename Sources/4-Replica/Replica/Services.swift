@@ -1,6 +1,7 @@
 internal import ClientProtocol
 internal import Determinism
 internal import RaftCore
+internal import RaftTypes
 internal import VirtualIP
 
 /// What a replica has to do with service addresses: as a node that holds some, and as the leader.
@@ -10,6 +11,8 @@ struct Services: Sendable {
   var director: ServiceDirector
   /// The table that both have followed, by its hash.
   var followed: UInt64?
+  /// The leader that this node knew last.
+  var leader: NodeID?
   /// Whether there is any address, or something left of one.
   var isInUse = false
   /// Whether this node is to lead nothing and hold nothing.

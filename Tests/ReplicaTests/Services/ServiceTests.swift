@@ -2,6 +2,7 @@ import ClientProtocol
 import Determinism
 import KeyValueStore
 import NetworkTypes
+import RaftCore
 import RaftTypes
 import Testing
 import VirtualIP
@@ -70,6 +71,26 @@ struct ServiceTests {
       #expect([world.holders(first), world.holders(second)] == before)
     }
     #expect(world.trio.leader != nil && world.moves == moves)
+  }
+
+  @Test("a node that knows a new leader does not wait for the answer of a silent one")
+  func asksNewLeader() throws {
+    var world = world(ServiceWorld.service(101))
+    let leader = try #require(world.trio.leader)
+    let (silent, other) = (NodeID(UInt64(leader)), leader % 3 + 1)
+    func waits(_ world: ServiceWorld) -> Bool {
+      let calls = world.trio[other].replica.calls
+      return calls.tickets.contains { calls[$0]?.stage == .forwarded(silent) }
+    }
+    world.trio.isolate(leader)
+    let hasAsked = world.until(.seconds(1), waits)
+    let knowsAnother = world.until(.seconds(3)) {
+      ($0.trio[other].replica.core.leader ?? silent) != silent
+    }
+    world.pass(.milliseconds(5))
+    let stillWaits = waits(world)
+    #expect(hasAsked && knowsAnother)
+    #expect(!stillWaits)
   }
 
   @Test("an address that another leader recalled, for a reason that is gone, is held again")
