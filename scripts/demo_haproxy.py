@@ -81,8 +81,8 @@ def demonstrate(lab: Proxies) -> None:
     lab.upgrade()
     nodes = ",".join(map(str, PROXIES))
     check = f"http://127.0.0.1:{PORT}/alive"
-    options = ("--name", "web", "--nodes", nodes, "--check", check, "--interval", "100ms")
-    lab.control("address", "add", ADDRESS, *options, "--fall", "2")
+    options = ("--name", "web", "--nodes", nodes, "--check", check, "--interval", "50ms")
+    lab.control("address", "add", ADDRESS, *options, "--fall", "1")
     lab.holder(ADDRESS)
     time.sleep(1)
 
@@ -97,7 +97,7 @@ def demonstrate(lab: Proxies) -> None:
     moved = under_load(f"the address is moved {MOVES} times", move_to_and_fro)
     under_load("a web server is killed", lambda: lab.kill("web 3"))
     holder = lab.holder(ADDRESS)
-    under_load("the HAProxy with the address", lambda: lab.kill(f"proxy {holder}"))
+    crashed = under_load("the HAProxy with the address", lambda: lab.kill(f"proxy {holder}"))
     proxy = inside(f"h{holder}", "haproxy", "-db", "-f", "proxy.cfg")
     lab.start(f"proxy {holder}", *proxy)
     second = lab.holder(ADDRESS, beside=holder)
@@ -108,8 +108,8 @@ def demonstrate(lab: Proxies) -> None:
     print(lab.control("address", "history", "web"), end="")
     if moved.failed_twice:
         raise SystemExit("FAILED: a planned move failed requests that were tried once more")
-    if killed.failed > haproxy_clients.RATE // 10:
-        raise SystemExit("FAILED: a killed node cost more than 100 ms of requests")
+    if max(crashed.failed, killed.failed) > haproxy_clients.RATE // 10:
+        raise SystemExit("FAILED: a killed holder cost more than 100 ms of requests")
 
 
 def main() -> None:

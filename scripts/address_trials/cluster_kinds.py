@@ -249,5 +249,10 @@ def run(lab: TrialLab, names: list[str]) -> None:
             lab.control("address", "rm", line["address"])
         wait("the table is empty", lambda: not lab.call("/v1/addresses")["addresses"])
         wait("no address is left", lambda: not any(lab.holders(addresses(5)).values()))
+        # The next kind has the same addresses, and a node's word on one counts for half a sublease.
+        wait(
+            "the last reports are out of date",
+            lambda: all(node["heard_ms_ago"] > 240 for node in lab.call("/v1/addresses")["nodes"]),
+        )
         lab.require_single_holders()
         print()
