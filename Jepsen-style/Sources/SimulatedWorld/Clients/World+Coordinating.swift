@@ -4,7 +4,10 @@ internal import Coordination
 internal import Determinism
 internal import Faults
 internal import Histories
+internal import KeyValueStore
+internal import RaftCore
 internal import RaftTypes
+internal import Replica
 
 // Clients that coordinate: they keep leases alive or forget to, queue for locks and write under
 // them, and give writes a name so that each is done once. The reference store knows the answers.
@@ -83,6 +86,14 @@ extension World {
       clients[index].holdings.grant = nil
       return .coordinate(Command(.release(lock)), value: nil)
     case 1, 2: return .coordinate(Command(.lease(.renew([grant.lease]))), value: nil)
+    case 3:
+      // The token of whoever came last, who may still be waiting.
+      let store = oracle.book.store
+      let places = store.read(RangeQuery(range: lock.places), newest: Revision(store.revision))
+      let token = places.items.map(\.createRevision).max() ?? grant.token
+      let value = newValue()
+      return .coordinate(
+        Command(.put(put(value)), lock: LockGuard(name: grant.name, token: token)), value: value)
     case _:
       // It believes that it has the lock until it hears otherwise.
       let value = newValue()
@@ -188,8 +199,13 @@ extension World {
     }
     while let next = oracle.book.store.leases.values.map(deadline).min() {
       try run(until: next)
+      // By now the leader has said it; on slow disks other entries may still stand before that.
+      let (due, said) = (now, leader.process?.replica.core.log.last.index ?? .zero)
+      try run(until: now + .seconds(10)) {
+        leader.process?.replica.store.appliedIndex ?? said >= said
+      }
       guard self.leader === leader, leader.process?.view.term == term else { return }
-      if let late = oracle.book.store.leases.first(where: { deadline($0.value) <= now }) {
+      if let late = oracle.book.store.leases.first(where: { deadline($0.value) <= due }) {
         throw Violation("leases: \(late.key) of \(late.value.timeToLive) ms does not end")
       }
     }

@@ -16,7 +16,7 @@ public enum SecondDeath {
       for seed in 0..<luck {
         var dice = Dice(seed: seed)
         do throws(Violation) {
-          guard try isSurvived(step, &dice) else { return nil }
+          guard try isSurvived(step, tidies: seed % 2 == 0, &dice) else { return nil }
         } catch {
           return error
         }
@@ -26,11 +26,12 @@ public enum SecondDeath {
   }
 
   /// How often the dice say which names a loss of power leaves.
-  private static let luck: UInt64 = 8
+  private static let luck: UInt64 = 16
 
   /// False when the first life does not get as far as `step`.
+  /// - Parameter tidies: the second life removes old files, which also syncs some names.
   private static func isSurvived(
-    _ step: Int, _ dice: inout Dice
+    _ step: Int, tidies: Bool, _ dice: inout Dice
   ) throws(Violation) -> Bool {
     let disk = SimulatedDisk()
     var context = "a log is formatted"
@@ -41,8 +42,10 @@ public enum SecondDeath {
       disk.revive()
       context = "a process died at step \(step)"
       let log = try open(disk)
-      try write(1, to: log, on: disk)
-      try log.compact(through: log.snapshots.first?.descriptor.position.index ?? .zero)
+      try append(10, to: log)
+      if tidies {
+        try log.compact(through: log.snapshots.first?.descriptor.position.index ?? .zero)
+      }
       let end = log.last
       disk.revive(afterPowerLoss: &dice)
       context += ", and the power went after \(end) was synced"
@@ -70,14 +73,20 @@ public enum SecondDeath {
     _ count: Int, to log: WriteAheadLog<SimulatedDisk>, on disk: SimulatedDisk
   ) throws(LogFault) {
     for _ in 0..<count {
-      let position = LogPosition(term: Term(1), index: log.last.index.next)
-      let command = Bytes(repeating: UInt8(truncatingIfNeeded: position.index.number), count: 6000)
-      try log.append([Entry(position: position, logTime: .zero, payload: .command(command))])
-      _ = try log.sync()
+      try append(6000, to: log)
       if let order = log.orderSpare() {
         log.ended(order, isDone: (try? order.carryOut(on: disk)) != nil)
       }
     }
+  }
+
+  private static func append(_ bytes: Int, to log: WriteAheadLog<SimulatedDisk>) throws(LogFault) {
+    let position = LogPosition(term: Term(1), index: log.last.index.next)
+    // Bytes that the log cannot compress, or no segment would ever be full.
+    var dice = Dice(seed: position.index.number)
+    let command = (0..<bytes).map { _ in UInt8(truncatingIfNeeded: dice.next()) }
+    try log.append([Entry(position: position, logTime: .zero, payload: .command(command[...]))])
+    _ = try log.sync()
   }
 
   private static func open(
