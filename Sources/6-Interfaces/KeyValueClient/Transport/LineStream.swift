@@ -30,25 +30,27 @@ final class LineStream: Sendable {
     let loop = group.next()
     let begun = loop.makePromise(of: HTTPReply.self)
     do {
-      let stream = try await ClientBootstrap(group: loop)
-        .connectTimeout(TimeAmount(connectTimeout))
-        .channelOption(ChannelOptions.autoRead, value: false)
-        .channelInitializer { channel in
-          channel.eventLoop.makeCompletedFuture {
-            try encryption.add(to: channel, toward: endpoint)
-            let pipeline = channel.pipeline.syncOperations
-            try pipeline.addHTTPClientHandlers()
-            try pipeline.addHandler(IdleStateHandler(readTimeout: TimeAmount(patience)))
-            try pipeline.addHandler(
-              LineHandler(target, body, host: endpoint.description, authorization, begun))
+      // On the loop: a short reply could be over, and its handler gone, before this task looks.
+      let stream = try await loop.flatSubmit {
+        ClientBootstrap(group: loop)
+          .connectTimeout(TimeAmount(connectTimeout))
+          .channelOption(ChannelOptions.autoRead, value: false)
+          .channelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+              try encryption.add(to: channel, toward: endpoint)
+              let pipeline = channel.pipeline.syncOperations
+              try pipeline.addHTTPClientHandlers()
+              try pipeline.addHandler(IdleStateHandler(readTimeout: TimeAmount(patience)))
+              try pipeline.addHandler(
+                LineHandler(target, body, host: endpoint.description, authorization, begun))
+            }
           }
-        }
-        .connect(host: endpoint.host, port: Int(endpoint.port))
-        .flatMapThrowing { channel in
-          let handler = try channel.pipeline.syncOperations.handler(type: LineHandler.self)
-          return LineStream(channel, NIOLoopBound(handler, eventLoop: channel.eventLoop))
-        }
-        .get()
+          .connect(host: endpoint.host, port: Int(endpoint.port))
+          .flatMapThrowing { channel in
+            let handler = try channel.pipeline.syncOperations.handler(type: LineHandler.self)
+            return LineStream(channel, NIOLoopBound(handler, eventLoop: channel.eventLoop))
+          }
+      }.get()
       let head = try await stream.uncancelled { try await begun.futureResult.get() }
       guard head.status == 200 else { throw AttemptFailure(refused: head, at: endpoint) }
       return stream

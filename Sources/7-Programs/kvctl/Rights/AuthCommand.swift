@@ -79,7 +79,7 @@ struct LoginCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "login", abstract: "Signs in, and stays so for some hours.",
     discussion: """
-      Keeps a token in ~/.config/quoin/login, for these endpoints alone. It ends after twelve hours, \
+      Keeps a token in ~/.config/quoin/login, for these endpoints. It ends after twelve hours, \
       with kvctl logout, and when the user gets another password or other rights.
       """)
 
