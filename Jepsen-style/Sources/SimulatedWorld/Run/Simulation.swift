@@ -48,6 +48,8 @@ public struct Simulation: Hashable, Sendable {
   public func run(tell: ((String) -> Void)? = nil) -> Report {
     var dice = Dice(seed: seed ^ 0x5157_4f49_4e00)
     var swarm = Swarm(profile, nodes: nodes, &dice)
+    // That control is about the cluster's own address.
+    if gatesStayOpen { swarm.services = 0 }
     swarm.nodes = nodes
     reduction.apply(to: &swarm)
     do throws(Violation) {
