@@ -81,7 +81,8 @@ struct AddressHistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "history", abstract: "Shows who held an address, and why it moved.",
     discussion: """
-      Times are those of the log. GAP is how long nobody had it before that, in milliseconds.
+      Times are those of the log. GAP is for how many milliseconds it was given to nobody; the \
+      time that it took to notice a failure is not in it.
       """)
 
   @Argument(help: "The address, or the name of a service.") var name: String
