@@ -19,7 +19,10 @@ package enum ShownCertificates {
       .connectTimeout(TimeAmount(time))
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          let context = try NIOSSLContext(configuration: .makeClientConfiguration())
+          var settings = TLSConfiguration.makeClientConfiguration()
+          // Not the machine's own: a small system has none, and the context would not be made.
+          settings.trustRoots = .certificates([])
+          let context = try NIOSSLContext(configuration: settings)
           let pipeline = channel.pipeline.syncOperations
           try pipeline.addHandler(
             NIOSSLClientHandler(context: context, serverHostname: nil) { certificates, verdict in
