@@ -36,9 +36,11 @@ enum Limits {
   static let sessionLifetime: ClosedRange<UInt64> = 1000...86_400_000
   /// Leases at one time: some 100 bytes each.
   static let leases = 1_000_000
-  /// Leases that one entry ends; the next ones follow at once.
-  static let leasesEndedAtOnce = 1000
-  /// Keys of a lease in one answer, and their bytes: some 0.1 ms.
+  /// Leases and their keys, counted together, that one entry ends: some 10 ms. The next ones follow
+  /// at once.
+  static let endedAtOnce = 4000
+  static let leasesListedAtOnce = 1000
+  /// Keys of a lease in one answer, and their bytes: some 1 ms.
   static let leaseKeysAtOnce = 1000
   static let leaseKeyBytesAtOnce = 1 << 20
   /// By how many milliseconds the leader's clock may be ahead of what the log says: it says so

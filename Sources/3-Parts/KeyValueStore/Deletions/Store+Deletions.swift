@@ -86,6 +86,9 @@ extension Store {
       garbage.nextDue.map({ due < $0 }) ?? true, let record = contents.deletions.removeFirstKey()
     else { return false }
     contents.recordHash &-= record.stateHash
+    if record.info.hasLease, contents.live.find(Position(record.key))?.lease != record.lease {
+      contents.leases.detach(record.key, from: record.lease)
+    }
     return true
   }
 }

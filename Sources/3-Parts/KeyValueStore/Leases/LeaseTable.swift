@@ -110,12 +110,12 @@ struct LeaseTable: StateTable {
   }
 
   /// Ends a lease.
-  /// - Returns: the keys that go with it; nil when there is no such lease.
-  mutating func end(_ lease: LeaseID) -> [[UInt8]]? {
-    guard let old = leases.remove(lease.number) else { return nil }
+  /// - Returns: false when there is no such lease.
+  mutating func end(_ lease: LeaseID) -> Bool {
+    guard let old = leases.remove(lease.number) else { return false }
     leaseHash &-= Self.hash(lease.number, old)
     called.remove(lease.number)
-    return keys(of: lease)
+    return true
   }
 
   func isOver(_ lease: LeaseID) -> Bool {
@@ -142,11 +142,14 @@ struct LeaseTable: StateTable {
   }
 
   /// Leases that are over when the clock has come to `time`, some at a time: for the leader.
+  /// - Parameter limit: of leases and their keys together; the last lease may exceed it.
   mutating func due(at time: UInt64, limit: Int) -> [LeaseID] {
     callAgain(before: time)
-    var due: [LeaseID] = []
-    while due.count < limit, let slot = firstSlot, slot * Self.slotTime <= time {
-      for id in slots.remove(slot) ?? [] {
+    var (due, room) = ([LeaseID](), limit)
+    while room > 0, let slot = firstSlot, slot * Self.slotTime <= time {
+      var ids = (slots.remove(slot) ?? [])[...]
+      defer { if !ids.isEmpty { slots[slot] = Array(ids) } }
+      while room > 0, let id = ids.popFirst() {
         guard let lease = leases[id] else { continue }
         guard lease.end <= time else {
           look(at: id, when: lease.end)
@@ -154,6 +157,11 @@ struct LeaseTable: StateTable {
         }
         guard called[id] != time else { continue }
         due.append(LeaseID(id))
+        room -= 1
+        visitKeys(of: LeaseID(id)) { _ in
+          room -= 1
+          return room > 0
+        }
         called[id] = time
         // Looked at again, should the expiry get lost.
         look(at: id, when: time + 400)
@@ -161,6 +169,8 @@ struct LeaseTable: StateTable {
     }
     return due
   }
+
+  func hasDue(at time: UInt64) -> Bool { firstSlot.map { $0 * Self.slotTime <= time } ?? false }
 
   /// A leader that was cut off counted on, and nobody heard of it: when it leads again the clock
   /// stands where the log says, and what it had said to be over is over by that clock first.
@@ -206,28 +216,14 @@ struct LeaseTable: StateTable {
     attachments.remove(Attachment(lease: lease, key: Array(key)))
   }
 
-  /// Some may be gone: see `StoreView.isAttached`.
-  func keys(of lease: LeaseID) -> [[UInt8]] {
-    var keys: [[UInt8]] = []
-    visitKeys(of: lease) { key in
-      keys.append(key)
-      return true
+  /// It may be gone: see `StoreView.firstKey`.
+  func firstAttached(to lease: LeaseID, from start: [UInt8]) -> [UInt8]? {
+    var first: [UInt8]?
+    visitKeys(of: lease, from: start) { key in
+      first = key
+      return false
     }
-    return keys
-  }
-
-  /// The keys behind one of them, as many as an answer has room for.
-  func keys(of lease: LeaseID, after last: Bytes) -> (keys: [Bytes], more: Bool) {
-    var (keys, bytes, more) = ([Bytes](), 0, false)
-    visitKeys(of: lease, from: Array(last)) { key in
-      guard key[...] != last else { return true }
-      more = keys.count == Limits.leaseKeysAtOnce || bytes >= Limits.leaseKeyBytesAtOnce
-      guard !more else { return false }
-      keys.append(key[...])
-      bytes += key.count
-      return true
-    }
-    return (keys, more)
+    return first
   }
 
   private func visitKeys(

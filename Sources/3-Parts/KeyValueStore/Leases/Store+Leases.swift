@@ -43,17 +43,14 @@ extension Store {
 
   /// Ends leases and deletes their keys, all in one revision.
   private mutating func end(_ leases: [LeaseID], at revision: Revision) {
-    var keys: [[UInt8]] = []
-    for lease in leases {
-      for key in contents.leases.end(lease) ?? [] where contents.isAttached(key, to: lease) {
-        keys.append(key)
+    var deleted = 0
+    for lease in leases where contents.leases.end(lease) {
+      for range in contents.ranges(of: lease) {
+        var singly = mostDeletedSingly
+        deleted += remove(Delete(range: range), at: revision, singly: &singly).count
       }
     }
-    guard !keys.isEmpty else { return }
-    var singly = Int.max
-    for key in keys {
-      _ = remove(Delete(range: .key(key[...])), at: revision, singly: &singly)
-    }
+    guard deleted > 0 else { return }
     contents.revision = revision
     garbage.sortTail(dueAt: revision.number)
   }
@@ -65,23 +62,23 @@ extension Store {
     contents.leases.leases.isEmpty ? nil : contents.leases.clock
   }
 
-  /// How many leases one entry ends.
-  public static var leasesEndedAtOnce: Int { Limits.leasesEndedAtOnce }
+  /// Whether `leasesDue` has left some for the next entry.
+  public func hasLeasesDue(at time: UInt64) -> Bool { contents.leases.hasDue(at: time) }
 
   /// Leases that are over when their clock has come to `time`, for the leader to say so.
   public mutating func leasesDue(at time: UInt64) -> [LeaseID] {
-    contents.leases.due(at: time, limit: Limits.leasesEndedAtOnce)
+    contents.leases.due(at: time, limit: Limits.endedAtOnce)
   }
 
   /// A lease with its keys behind `key`, some at a time; nil when there is no such lease.
   public func lease(_ lease: LeaseID, keysAfter key: Bytes = []) -> Finding? {
-    let page = contents.leases.keys(of: lease, after: key)
+    let page = contents.keys(of: lease, after: key)
     return contents.leases.view(of: lease, keys: page.keys).map { .lease($0, more: page.more) }
   }
 
   /// The leases behind one of them, some at a time.
   public func leases(after lease: LeaseID?) -> (leases: [LeaseView], more: Bool) {
-    contents.leases.page(after: lease, limit: Limits.leasesEndedAtOnce)
+    contents.leases.page(after: lease, limit: Limits.leasesListedAtOnce)
   }
 
   /// See `OperationFate`.
@@ -95,27 +92,5 @@ extension Store {
   ) -> OperationFate? {
     guard !contents.operations.isOwned(operation, butNotBy: caller?.name) else { return nil }
     return contents.operations.fate(of: operation, sentAgo: sentAgo)
-  }
-}
-
-extension StoreView {
-  /// A deletion of a large range leaves what was attached to the leases' keys for later.
-  func isAttached(_ key: [UInt8], to lease: LeaseID) -> Bool {
-    key.withUnsafeBytes { key in
-      live.find(Position(key)).map { $0.info.hasLease && $0.lease == lease.number } ?? false
-    }
-  }
-
-  /// The keys that live with a lease.
-  func keys(of lease: LeaseID) -> [[UInt8]] {
-    leases.keys(of: lease).filter { isAttached($0, to: lease) }
-  }
-
-  /// The lease that a put names and nobody granted. The first level took any.
-  func unknownLease(of put: Put) -> LeaseID? {
-    guard level > .first, let lease = put.lease, leases.leases[lease.number] == nil else {
-      return nil
-    }
-    return lease
   }
 }

@@ -30,11 +30,21 @@ struct Judge {
 
   /// Whoever touches a lease touches the keys that live with it.
   func write(_ lease: LeaseID) throws(StoreRefusal) {
-    for key in state.keys(of: lease) { try write(.key(key[...])) }
+    guard hasAllKeys(of: lease, writes) else { throw .forbidden(.write) }
   }
 
   func read(_ lease: LeaseID) throws(StoreRefusal) {
-    for key in state.keys(of: lease) { try read(.key(key[...])) }
+    guard hasAllKeys(of: lease, reads) else { throw .forbidden(.read) }
+  }
+
+  /// One step for each permission, however many keys lie in it.
+  private func hasAllKeys(of lease: LeaseID, _ rights: [Coverage]) -> Bool {
+    var next: Bytes? = []
+    while let start = next, let key = state.firstKey(of: lease, from: start) {
+      guard let span = rights.compactMap({ $0.span(around: key) }).first else { return false }
+      next = span.high
+    }
+    return true
   }
 
   // MARK: Writes

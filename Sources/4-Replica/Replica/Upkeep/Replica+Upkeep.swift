@@ -29,7 +29,7 @@ extension Replica {
     guard leaseClock.pass(keepsLeases ? store.leaseClock : nil, at: now) else { return }
     let clock = leaseClock.tell()
     let ended = store.leasesDue(at: clock)
-    leaseClock.hasMore = ended.count >= Store.leasesEndedAtOnce
+    leaseClock.hasMore = store.hasLeasesDue(at: clock)
     let command = ownCommand(.lease(.pass(clock: clock, ended: ended)))
     proposals.insert(Proposal(ticket: Self.upkeepTicket, payload: .command(command)), at: 0)
   }
