@@ -93,23 +93,33 @@ extension StoreView {
 
   /// A page of the state at an older revision that is still kept.
   ///
-  /// Counting means going through the whole range, which is done for the first page only. Otherwise
-  /// somebody who reads a million keys in pages would go through the million for each page.
+  /// The range is counted for the first page only: that takes a look at each key that has changed.
   func oldPage(
     _ query: RangeQuery, at revision: Revision, _ budget: inout PageBudget
   ) -> RangeResult {
     query.withBounds { range, rest in
       var page = Page(query, budget)
-      var count = 0
-      let counts = query.after == nil || !page.wantsItems
-      var scan = VersionScan(self, counts ? range : rest, at: revision, order: query.order)
-      while counts || !page.more, let record = scan.next() {
-        if counts { count += 1 }
-        guard page.wantsItems, !page.more else { continue }
+      let count = query.after == nil || !page.wantsItems ? count(in: range, at: revision) : 0
+      var scan = VersionScan(self, rest, at: revision, order: query.order)
+      while page.wantsItems, !page.more, let record = scan.next() {
         if !page.add(record) { page.more = true }
       }
       return page.finish(count: count, revision: revision, &budget)
     }
+  }
+
+  /// What the trees hold now, corrected by the keys that have changed since.
+  private func count(in bounds: Bounds, at revision: Revision) -> Int {
+    var count = -graves.count(in: bounds)
+    for tree in trees(at: revision.number, in: bounds) {
+      count += tree.count(in: bounds)
+      _ = tree.allSatisfy(in: bounds, since: revision.number + 1) { record in
+        if !record.isTombstone { count -= 1 }
+        if version(at: revision.number, of: record)?.isTombstone == false { count += 1 }
+        return true
+      }
+    }
+    return count
   }
 
   /// Calls `body` with the live records of a range, in key order, until it answers false.
