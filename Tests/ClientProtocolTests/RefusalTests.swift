@@ -16,7 +16,7 @@ struct RefusalTests {
     let lasting: [StoreRefusal] = [
       .compacted(oldest: Revision(3)), .futureRevision(current: Revision(3)), .duplicateKey,
       .sessionExpired, .staleSequence(last: 7), .answerForgotten(Revision(7)),
-      .answerTooLong(limit: 1), .leaseNotFound(LeaseID(4)), .malformed,
+      .answerTooLong(limit: 1), .comparesTooMuch(limit: 1), .leaseNotFound(LeaseID(4)), .malformed,
     ]
     for refusal in lasting { #expect(!ClientError(refusal).retryable, "\(refusal)") }
   }

@@ -158,4 +158,23 @@ struct TransactionTests {
     #expect(pages.map { $0.0 } == [1, 1, 0])
     #expect(pages.allSatisfy { $0.1 })
   }
+
+  @Test("comparisons that would look at millions of keys are refused, from level 2 on")
+  func comparesTooMuch() {
+    var store = Store()
+    for number in 0..<30_000 { _ = store.put("k\(number)", "") }
+    func isRefused(_ times: Int, _ target: Comparison.Target) -> Bool {
+      let one = Comparison(range: .all, relation: .less, target: target)
+      let inner = Transaction(
+        compare: Array(repeating: one, count: times), success: [], failure: [])
+      let outer = Transaction(compare: [one], success: [.transaction(inner)], failure: [])
+      return store.apply(.transaction(outer)).outcome
+        == .refused(.comparesTooMuch(limit: 3_000_000))
+    }
+    #expect(!isRefused(100, .version(5)))
+    store.raise(to: .newest)
+    #expect(isRefused(100, .version(5)))
+    #expect(!isRefused(99, .version(5)))
+    #expect(!isRefused(100, .modRevision(Revision(99_999))))
+  }
 }

@@ -18,6 +18,12 @@ extension ClientError {
         (.overloaded, "there are \(limit) sessions already; try again when some have expired")
       case .answerTooLong(let limit):
         (.tooLarge, "the answer would exceed \(limit) bytes; ask for less")
+      case .comparesTooMuch(let limit):
+        (
+          .tooLarge,
+          "the comparisons would look at more than \(limit) keys; compare fewer ranges, or whether "
+            + "their mod_revision is less than one that you saw"
+        )
       case .leaseNotFound(let lease):
         (.leaseNotFound, "the lease \(lease.number) does not exist; grant one first")
       case .lockLost:
@@ -68,7 +74,7 @@ extension ClientError {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .tooManySessions,
       .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists, .tooManyLeases,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
-      .tooManyServices, .notSignedIn, .signInAgain, .forbidden, .rights:
+      .tooManyServices, .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch:
       .notApplied
     }
   }
@@ -82,7 +88,7 @@ extension StoreRefusal {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .staleSequence,
       .answerForgotten, .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
-      .notSignedIn, .signInAgain, .forbidden, .rights:
+      .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch:
       false
     }
   }

@@ -244,6 +244,8 @@ public enum StoreRefusal: Error, Hashable, Sendable {
   case tooManySessions(limit: UInt64)
   /// The previous values that were asked for exceed so many bytes; ask without them.
   case answerTooLong(limit: UInt64)
+  /// The comparisons of a transaction would have to look at more than so many keys.
+  case comparesTooMuch(limit: UInt64)
   /// The lease does not exist.
   case leaseNotFound(LeaseID)
   /// Nobody or somebody else holds the lock that the write relied on.

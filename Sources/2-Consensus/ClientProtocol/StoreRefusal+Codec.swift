@@ -24,6 +24,7 @@ extension StoreRefusal {
     static let signInAgain: UInt8 = 20
     static let forbidden: UInt8 = 21
     static let rights: UInt8 = 22
+    static let comparesTooMuch: UInt8 = 23
     static let serviceNotFound: UInt8 = 32
     static let tooManyServices: UInt8 = 33
   }
@@ -39,6 +40,7 @@ extension StoreRefusal {
     case .answerForgotten(let revision): (Code.answerForgotten, revision.number)
     case .tooManySessions(let limit): (Code.tooManySessions, limit)
     case .answerTooLong(let limit): (Code.answerTooLong, limit)
+    case .comparesTooMuch(let limit): (Code.comparesTooMuch, limit)
     case .leaseNotFound(let lease): (Code.leaseNotFound, lease.number)
     case .malformed: (Code.malformed, 0)
     case .lockLost: (Code.lockLost, 0)
@@ -75,6 +77,7 @@ extension StoreRefusal {
     case Code.answerForgotten: self = .answerForgotten(Revision(number))
     case Code.tooManySessions: self = .tooManySessions(limit: number)
     case Code.answerTooLong: self = .answerTooLong(limit: number)
+    case Code.comparesTooMuch: self = .comparesTooMuch(limit: number)
     case Code.leaseNotFound: self = .leaseNotFound(LeaseID(number))
     case Code.malformed: self = .malformed
     case Code.lockLost: self = .lockLost

@@ -16,6 +16,9 @@ enum Limits {
   static let previousBytes = 4 << 20
   /// Keys that one entry deletes one by one, some 2 µs each; ranges with more are cut out whole.
   static let deletedSingly = 128
+  /// Keys that the comparisons of one transaction look at, some 50 ns each; more would cost the
+  /// leader its office. A store that has more may be looked through once.
+  static let comparedKeys = 3_000_000
   /// Superseded versions dropped with each entry after a compaction, beside two for each one that
   /// the entry adds, so that the backlog of any load has an end. One costs a replica 1 to 2 µs: at
   /// 15,000 entries a second, 14 with each would take a third of two processors.

@@ -15,9 +15,39 @@ extension StoreView {
       }
     }
   }
+
+  /// Refuses comparisons that would keep all other clients waiting. The first level took any.
+  func checkComparisons(of transaction: Transaction) throws(StoreRefusal) {
+    let most = max(Limits.comparedKeys, live.count)
+    if level > .first, comparedKeys(transaction) > most {
+      throw .comparesTooMuch(limit: UInt64(most))
+    }
+  }
+
+  /// On the worst path through it.
+  private func comparedKeys(_ transaction: Transaction) -> Int {
+    func nested(in steps: [Transaction.Step]) -> Int {
+      var count = 0
+      for case .transaction(let inner) in steps { count += comparedKeys(inner) }
+      return count
+    }
+    var count = max(nested(in: transaction.success), nested(in: transaction.failure))
+    for comparison in transaction.compare where comparison.mayWalk {
+      count += comparison.range.withBounds { live.count(in: $0) }
+    }
+    return count
+  }
 }
 
 extension Comparison {
+  /// Whether it may have to look at each key of a range.
+  fileprivate var mayWalk: Bool {
+    if case .single = range.end { return false }
+    // It fails with the first newer key, and the tree leads straight there.
+    if case (.modRevision, .less) = (target, relation) { return false }
+    return firstThatCanFail < .max
+  }
+
   /// It holds for every key that was last written before this revision. What people mostly ask of a
   /// range, whether it has any keys and whether any changed since, takes no walk of them.
   fileprivate var firstThatCanFail: UInt64 {

@@ -10,6 +10,7 @@ extension Store {
     let plan: TransactionPlan
     do throws(StoreRefusal) {
       let footprint = try TransactionFootprint(of: transaction)
+      try contents.checkComparisons(of: transaction)
       plan = TransactionPlan(transaction, on: contents, footprint)
       try plan.check(against: contents)
     } catch {

@@ -70,7 +70,7 @@ extension Status {
     case .compacted, .futureRevision, .sessionExpired, .staleSequence, .answerForgotten,
       .tooManySessions, .answerTooLong, .leaseNotFound, .lockLost, .leaseExists, .tooManyLeases,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
-      .serviceNotFound, .tooManyServices, .notSignedIn, .signInAgain, .forbidden:
+      .serviceNotFound, .tooManyServices, .notSignedIn, .signInAgain, .forbidden, .comparesTooMuch:
       self.init(ClientError(refusal))
     case .rights(let fault): self.init(fault)
     case .malformed:
