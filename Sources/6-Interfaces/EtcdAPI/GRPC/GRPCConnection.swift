@@ -69,7 +69,7 @@ final class GRPCConnection: ChannelInboundHandler {
     switch frame.payload {
     case .headers(let head):
       guard streams[frame.streamID] == nil else { return }
-      open(frame.streamID, head.headers, isLast: head.endStream)
+      open(frame.streamID, GRPCRequestHead(head.headers), isLast: head.endStream)
     case .data(let part):
       guard case .byteBuffer(let bytes) = part.data else { return }
       received += bytes.readableBytes
@@ -83,26 +83,20 @@ final class GRPCConnection: ChannelInboundHandler {
     }
   }
 
-  private func open(_ id: HTTP2StreamID, _ headers: HPACKHeaders, isLast: Bool) {
-    guard headers.first(name: ":method") == "POST" else { return refuse(id, status: "405") }
-    guard headers.first(name: "content-type")?.hasPrefix("application/grpc") == true else {
-      return refuse(id, status: "415")
-    }
-    let needsLeader = headers.first(name: "hasleader") == "true"
-    let stream = GRPCStream(id, on: self, needsLeader: needsLeader)
+  private func open(_ id: HTTP2StreamID, _ head: GRPCRequestHead, isLast: Bool) {
+    guard head.isPost else { return refuse(id, status: "405") }
+    guard head.isGRPC else { return refuse(id, status: "415") }
+    let stream = GRPCStream(id, on: self, needsLeader: head.needsLeader)
     streams[id] = stream
     do throws(Status) {
-      if let coding = headers.first(name: "grpc-encoding"), coding != "identity" {
+      if let coding = head.coding {
         throw Status(
           .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(coding)\"")
       }
       guard unsent < Limits.unsentBytes, !server.desk.isFull else { throw .tooManyRequests }
-      if needsLeader, server.desk.port.leader == nil { throw .noLeader }
-      let wanted = try GRPCHeaders.patience(headers.first(name: "grpc-timeout"))
+      if head.needsLeader, server.desk.port.leader == nil { throw .noLeader }
       stream.begin(
-        try server.open(
-          headers.first(name: ":path") ?? "", patience: wanted,
-          GRPCHeaders.proof(headers) ?? proof, to: stream))
+        try server.open(head.path, patience: try head.patience(), head.proof ?? proof, to: stream))
     } catch {
       return stream.end(error)
     }

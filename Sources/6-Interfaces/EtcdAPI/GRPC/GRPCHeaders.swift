@@ -1,11 +1,10 @@
-internal import ClientProtocol
 internal import NIOCore
 internal import NIOHPACK
 
-/// The heads of gRPC's answers, and what a request's head says.
+/// The heads of gRPC's answers.
 enum GRPCHeaders {
   static let answer: HPACKHeaders = [":status": "200", "content-type": "application/grpc"]
-  static let success: HPACKHeaders = ["grpc-status": "0", "grpc-message": ""]
+  static let success: HPACKHeaders = ["grpc-status": "0"]
 
   static func trailers(_ status: Status) -> HPACKHeaders {
     guard status != .ok else { return success }
@@ -32,35 +31,5 @@ enum GRPCHeaders {
       }
     }
     return escaped
-  }
-
-  /// What the client shows to say who he is: a token, which etcd's clients send in either field.
-  static func proof(_ headers: HPACKHeaders) -> Proof? {
-    guard let text = headers.first(name: "token") ?? headers.first(name: "authorization") else {
-      return nil
-    }
-    for (scheme, isBasic) in [("Basic ", true), ("Bearer ", false)] where text.hasPrefix(scheme) {
-      let rest = Array(text.utf8.dropFirst(scheme.utf8.count))[...]
-      return isBasic ? .basic(rest) : .token(rest)
-    }
-    return .token(Array(text.utf8)[...])
-  }
-
-  /// Milliseconds that a client waits: up to eight digits and a unit. Nil when it names none.
-  static func patience(_ text: String?) throws(Status) -> UInt32? {
-    guard let text else { return nil }
-    guard let number = UInt64(text.dropLast()), text.utf8.count <= 9, let unit = text.utf8.last
-    else { throw Status(.internalError, "malformed grpc-timeout") }
-    let milliseconds: UInt64
-    switch unit {
-    case UInt8(ascii: "H"): milliseconds = number * 3_600_000
-    case UInt8(ascii: "M"): milliseconds = number * 60_000
-    case UInt8(ascii: "S"): milliseconds = number * 1000
-    case UInt8(ascii: "m"): milliseconds = number
-    case UInt8(ascii: "u"): milliseconds = number / 1000
-    case UInt8(ascii: "n"): milliseconds = number / 1_000_000
-    case _: throw Status(.internalError, "malformed grpc-timeout")
-    }
-    return UInt32(clamping: max(1, milliseconds))
   }
 }

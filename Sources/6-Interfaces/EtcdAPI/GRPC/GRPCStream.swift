@@ -63,8 +63,7 @@ final class GRPCStream: CallOutput {
       hasAnswered = true
       connection.write(.headers(.init(headers: GRPCHeaders.answer)), on: id)
     }
-    var frame = ByteBuffer()
-    frame.reserveCapacity(message.count + 5)
+    var frame = ByteBufferAllocator().buffer(capacity: message.count + 5)
     frame.writeInteger(UInt8(0))
     frame.writeInteger(UInt32(message.count))
     frame.writeBytes(message)

@@ -1,0 +1,58 @@
+internal import ClientProtocol
+internal import NIOHPACK
+
+/// What the head of a request says, read in one pass. HTTP/2 has its names in lower case.
+struct GRPCRequestHead {
+  private(set) var isPost = false
+  private(set) var isGRPC = false
+  private(set) var path = ""
+  private(set) var needsLeader = false
+  /// How its messages are compressed; nil: not at all.
+  private(set) var coding: String?
+  private var timeout: String?
+  private var token: String?
+
+  init(_ headers: HPACKHeaders) {
+    for (name, value, _) in headers {
+      switch name.utf8.count {
+      case 5 where name == ":path": path = value
+      case 5 where name == "token": token = value
+      case 7 where name == ":method": isPost = value == "POST"
+      case 9 where name == "hasleader": needsLeader = value == "true"
+      case 12 where name == "content-type": isGRPC = value.hasPrefix("application/grpc")
+      case 12 where name == "grpc-timeout": timeout = value
+      case 13 where name == "grpc-encoding": coding = value == "identity" ? nil : value
+      case 13 where name == "authorization": token = token ?? value
+      default: break
+      }
+    }
+  }
+
+  /// What the client shows to say who he is: a token, which etcd's clients send in either field.
+  var proof: Proof? {
+    guard let text = token else { return nil }
+    for (scheme, isBasic) in [("Basic ", true), ("Bearer ", false)] where text.hasPrefix(scheme) {
+      let rest = Array(text.utf8.dropFirst(scheme.utf8.count))[...]
+      return isBasic ? .basic(rest) : .token(rest)
+    }
+    return .token(Array(text.utf8)[...])
+  }
+
+  /// Milliseconds that a client waits: up to eight digits and a unit. Nil when it names none.
+  func patience() throws(Status) -> UInt32? {
+    guard let text = timeout else { return nil }
+    guard let number = UInt64(text.dropLast()), text.utf8.count <= 9, let unit = text.utf8.last
+    else { throw Status(.internalError, "malformed grpc-timeout") }
+    let milliseconds: UInt64
+    switch unit {
+    case UInt8(ascii: "H"): milliseconds = number * 3_600_000
+    case UInt8(ascii: "M"): milliseconds = number * 60_000
+    case UInt8(ascii: "S"): milliseconds = number * 1000
+    case UInt8(ascii: "m"): milliseconds = number
+    case UInt8(ascii: "u"): milliseconds = number / 1000
+    case UInt8(ascii: "n"): milliseconds = number / 1_000_000
+    case _: throw Status(.internalError, "malformed grpc-timeout")
+    }
+    return UInt32(clamping: max(1, milliseconds))
+  }
+}
