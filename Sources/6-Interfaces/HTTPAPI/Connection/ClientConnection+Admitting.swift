@@ -3,8 +3,7 @@ internal import NIOCore
 
 // Where users must sign in: finds out who asks before anything is done.
 extension ClientConnection {
-  func admit(_ received: Request) {
-    var request = received
+  func admit(_ request: Request) {
     request.proof = request.fields.proof ?? certificate
     guard request.route.access != .everybody else { return carryOut(request) }
     guard let proof = request.proof, let keeper = server.door.keeper else {
@@ -23,8 +22,7 @@ extension ClientConnection {
     isLate = true
   }
 
-  private func admit(_ received: Request, _ result: Result<Caller, ClientError>) {
-    var request = received
+  private func admit(_ request: Request, _ result: Result<Caller, ClientError>) {
     switch result {
     case .failure(let error): refuse(request, error)
     case .success(let caller):

@@ -231,11 +231,10 @@ extension ClientConnection {
     }
   }
 
-  private func perform(_ received: Request, _ body: ByteBuffer) {
-    guard server.gauges.inFlight < server.limits.inFlight || !received.route.asksNode else {
+  private func perform(_ request: Request, _ body: ByteBuffer) {
+    guard server.gauges.inFlight < server.limits.inFlight || !request.route.asksNode else {
       return turnAway()
     }
-    var request = received
     if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
     if server.door.isClosed { admit(request) } else { carryOut(request) }
   }

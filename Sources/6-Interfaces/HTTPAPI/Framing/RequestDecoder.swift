@@ -43,7 +43,7 @@ struct RequestDecoder {
       case .requestLine: guard try takeRequestLine(&inbox) else { return nil }
       case .fields:
         guard let isLast = try takeField(&inbox) else { return nil }
-        if isLast, let head {
+        if isLast, let head = head.take() {
           stage = Self.body(of: head)
           return .head(head)
         }
@@ -67,7 +67,6 @@ struct RequestDecoder {
         if isLast { stage = .done }
       case .done:
         stage = .requestLine
-        head = nil
         return .end
       }
     }

@@ -2,7 +2,9 @@ internal import BinaryCodec
 internal import ClientProtocol
 
 /// A request whose head has been read and found possible.
-struct Request {
+///
+/// A class: it is handed on many times, and each copy would count a dozen references.
+final class Request {
   let route: Route
   let fields: RequestFields
   let parameters: Parameters
