@@ -61,4 +61,21 @@ struct GRPCTests {
     #expect(Set(answers.keys) == [put, streams[77]])
     #expect(answers[streams[77]]?.messages.count == 1)
   }
+
+  @Test("requests that are never finished take bounded memory, which is free again when they end")
+  func unfinished() throws {
+    let wire = try Wire()
+    let (path, message) = ("/etcdserverpb.KV/Put", [UInt8](repeating: 0, count: 2_000_000))
+    var open = [wire.begin(path)]
+    while open.count < 100, let id = open.last {
+      wire.send(message, on: id, isLast: false)
+      if try wire.hear()[id]?.grpcStatus == "8" { break }
+      open.append(wire.begin(path))
+    }
+    #expect(open.count == Limits.unfinishedBytes / message.count + 1)
+    #expect(try wire.ask(path, key("a")).grpcStatus == "0")
+    for id in open.dropLast() { wire.send([], on: id) }
+    _ = try wire.hear()
+    #expect(wire.server.unfinishedBytes == 0)
+  }
 }

@@ -11,7 +11,7 @@ import Testing
 final class Wire {
   let port = StorePort()
   private let loop = EmbeddedEventLoop()
-  private let server: EtcdServer
+  let server: EtcdServer
   private let near: EmbeddedChannel
   private let far: EmbeddedChannel
   private var lastStream = -1

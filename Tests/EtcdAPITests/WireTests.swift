@@ -2,6 +2,7 @@ import BinaryCodec
 import Determinism
 import JSONText
 import NIOCore
+import NIOHPACK
 import Testing
 
 @testable import EtcdAPI
@@ -82,11 +83,11 @@ struct WireTests {
 
   @Test("a patience has a unit and eight digits at most")
   func patience() throws {
-    #expect(try GRPCHeaders.patience("10S") == 10_000)
-    #expect(try GRPCHeaders.patience("99999999H") == .max)
-    #expect(try GRPCHeaders.patience("5n") == 1)
+    #expect(try GRPCRequestHead(["grpc-timeout": "10S"]).patience() == 10_000)
+    #expect(try GRPCRequestHead(["grpc-timeout": "99999999H"]).patience() == .max)
+    #expect(try GRPCRequestHead(["grpc-timeout": "5n"]).patience() == 1)
     for text in ["", "S", "10", "-1S", "999999999S", "5x"] {
-      #expect(throws: Status.self) { try GRPCHeaders.patience(text) }
+      #expect(throws: Status.self) { try GRPCRequestHead(["grpc-timeout": text]).patience() }
     }
   }
 }

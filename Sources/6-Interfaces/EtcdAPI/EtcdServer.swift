@@ -9,6 +9,8 @@ internal import NIOHTTP2
 package final class EtcdServer {
   let desk: Desk
   var connections: [ObjectIdentifier: GRPCConnection] = [:]
+  /// See `Limits.unfinishedBytes`.
+  var unfinishedBytes = 0
 
   /// - Parameter port: answers the requests, on `loop`.
   package init(on loop: any EventLoop, port: any EtcdPort, door: Door = Door()) {

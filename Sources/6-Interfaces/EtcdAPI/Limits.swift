@@ -20,6 +20,10 @@ enum Limits {
   static let inFlight = 5000
   /// Bytes of answers that a client has not taken; with more it gets no further ones.
   static let unsentBytes = 64 << 20
+  /// What a message that waits to be sent takes beside its bytes.
+  static let unsentOverhead = 512
+  /// Bytes of requests that are not whole yet, of all clients.
+  static let unfinishedBytes = 128 << 20
   /// Bytes that a client may send ahead, on one stream and on all: a whole message must fit.
   static let streamWindow = 4 << 20
   static let connectionWindow = 16 << 20

@@ -9,7 +9,7 @@ final class GRPCConnection: ChannelInboundHandler {
   typealias InboundIn = HTTP2Frame
   typealias OutboundOut = HTTP2Frame
 
-  private let server: EtcdServer
+  let server: EtcdServer
   private var context: ChannelHandlerContext?
   private var streams: [HTTP2StreamID: GRPCStream] = [:]
   private var isMarked = false
@@ -93,7 +93,7 @@ final class GRPCConnection: ChannelInboundHandler {
         throw Status(
           .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(coding)\"")
       }
-      guard unsent < Limits.unsentBytes, !server.desk.isFull else { throw .tooManyRequests }
+      guard !isBackedUp, !server.desk.isFull else { throw .tooManyRequests }
       if head.needsLeader, server.desk.port.leader == nil { throw .noLeader }
       stream.begin(
         try server.open(head.path, patience: try head.patience(), head.proof ?? proof, to: stream))
@@ -109,6 +109,9 @@ final class GRPCConnection: ChannelInboundHandler {
 
   // MARK: Writing
 
+  /// The client asks and does not take the answers.
+  var isBackedUp: Bool { unsent >= Limits.unsentBytes }
+
   func write(_ payload: HTTP2Frame.FramePayload, on stream: HTTP2StreamID) {
     guard let context else { return }
     context.write(wrapOutboundOut(HTTP2Frame(streamID: stream, payload: payload)), promise: nil)
@@ -117,7 +120,7 @@ final class GRPCConnection: ChannelInboundHandler {
 
   /// - Parameter taken: called when the bytes have left; not when the stream has ended before.
   func write(_ bytes: ByteBuffer, on stream: HTTP2StreamID, taken: (() -> Void)?) {
-    let count = bytes.readableBytes
+    let count = bytes.readableBytes + Limits.unsentOverhead
     let payload = HTTP2Frame.FramePayload.data(.init(data: .byteBuffer(bytes)))
     guard let context, count > Self.smallAnswer || taken != nil else {
       return write(payload, on: stream)

@@ -13,6 +13,10 @@ final class GRPCStream: CallOutput {
   private var isOver = false
   /// Bytes that came since the client was last told to go on.
   private var received = 0
+  /// Bytes that wait for the rest of their request.
+  private var unfinished = 0 {
+    didSet { connection.server.unfinishedBytes += unfinished - oldValue }
+  }
   /// Whether it must end when the node knows no leader for long.
   let needsLeader: Bool
 
@@ -29,7 +33,9 @@ final class GRPCStream: CallOutput {
     decoder.add(part)
     received += part.readableBytes
     do throws(Status) {
+      if connection.isBackedUp { throw .tooManyRequests }
       while let message = try decoder.next() { call?.hear(message) }
+      if !isLast { try hold(part.readableBytes) }
     } catch {
       return fail(error)
     }
@@ -39,10 +45,25 @@ final class GRPCStream: CallOutput {
     received = 0
   }
 
+  /// A call of one message keeps that until the client ends its side.
+  private func hold(_ count: Int) throws(Status) {
+    guard let call else { return }
+    unfinished = call.endsOnlyWithClient ? decoder.count : unfinished + count
+    if unfinished > 0, connection.server.unfinishedBytes > Limits.unfinishedBytes {
+      throw .tooManyRequests
+    }
+  }
+
+  private func close() {
+    isOver = true
+    decoder = MessageDecoder()
+    if unfinished > 0 { unfinished = 0 }
+  }
+
   /// The client has given the call up, or is gone.
   func stop() {
     guard !isOver else { return }
-    isOver = true
+    close()
     call?.stop()
     call = nil
   }
@@ -59,6 +80,8 @@ final class GRPCStream: CallOutput {
 
   func send(_ message: [UInt8], taken: (() -> Void)?) {
     guard !isOver else { return }
+    // Further answers have no end: the connection must see whether they leave.
+    let taken = hasAnswered ? taken ?? {} : taken
     if !hasAnswered {
       hasAnswered = true
       connection.write(.headers(.init(headers: GRPCHeaders.answer)), on: id)
@@ -72,7 +95,7 @@ final class GRPCStream: CallOutput {
 
   func end(_ status: Status) {
     guard !isOver else { return }
-    isOver = true
+    close()
     call = nil
     let headers = hasAnswered ? GRPCHeaders.trailers(status) : GRPCHeaders.refusal(status)
     connection.write(.headers(.init(headers: headers, endStream: true)), on: id)

@@ -26,5 +26,6 @@ struct MessageDecoder {
     return message
   }
 
-  var isEmpty: Bool { buffer.isEmpty }
+  /// Bytes that are no whole message yet.
+  var count: Int { buffer.count }
 }
