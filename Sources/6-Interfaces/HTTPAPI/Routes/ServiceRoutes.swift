@@ -27,19 +27,19 @@ enum ServiceRoutes {
     },
     Route(
       .post, "/v1/addresses/{address}/move",
-      #"`{"to":2}`: that node gets it, as soon as it can hold it"#
+      #"`{"to":2}`: that node gets it, as soon as it can hold it"#, for: .root
     ) { request, _ throws(ClientError) in
       guard let node = try request.number("to"), node > 0 else {
         throw .badRequest(#"the body is {"to":N}, N being the node that is to get it"#)
       }
-      return .ask(
-        .command(.service(.move(try request.address(), to: NodeID(node)))), .serviceChanged)
+      return request.change(.move(try request.address(), to: NodeID(node)), of: NodeID(node))
     },
     Route(
       .post, "/v1/cluster/members/{id}/drain",
-      "leadership and addresses leave that member, and none comes until `undrain`"
+      "leadership and addresses leave that member, and none comes until `undrain`", for: .root
     ) { request, _ throws(ClientError) in
-      .ask(.command(.service(.drain(try request.member(), true))), .serviceChanged)
+      let node = try request.member()
+      return request.change(.drain(node, true), of: node)
     },
     Route(.post, "/v1/cluster/members/{id}/undrain", "the member takes its part again") {
       request, _ throws(ClientError) in
@@ -49,6 +49,18 @@ enum ServiceRoutes {
 }
 
 extension Request {
+  /// The store does not know the members, and would say yes to a mistyped one.
+  fileprivate func change(_ operation: ServiceOperation, of node: NodeID) -> Route.Question {
+    let first = SteppedAnswer.Step.ask(.membership) { reply throws(ClientError) in
+      guard case .membership(let view) = reply else { throw .unexpectedReply }
+      guard view.membership.members[node] != nil else {
+        throw .badRequest("node \(node.number) is no member: see `kvctl member ls`")
+      }
+      return .ask(.command(.service(operation))) { _ in .answer(.serviceChanged) }
+    }
+    return .run { SteppedAnswer(self, on: $0, first) }
+  }
+
   fileprivate func member() throws(ClientError) -> NodeID {
     guard let number = Decimal.read(key), number > 0 else {
       throw .badRequest("a member is named by its number, as /v1/cluster/members/2/drain")
