@@ -64,7 +64,7 @@ extension EndToEnd {
         #expect(done.code == 0, "\(done.errors)")
         #expect(try await cluster.ctl("ls", "--values").output == "a/1\told\nb\tnew\n")
         #expect(try await cluster.kvctl(["restore", backups, "--file", file]).code == 0)
-        #expect(try await cluster.kvctl(["snapshot", "verify", file]).output.contains(" 1 keys"))
+        #expect(try await cluster.kvctl(["snapshot", "verify", file]).output.contains(" 1 key "))
         let early = try await cluster.kvctl(["restore", backups, "--at", "2h"])
         #expect(early.code == 1 && early.errors.contains("the backups begin at"))
       }

@@ -94,11 +94,11 @@ struct ImportCommand: AsyncParsableCommand {
       var work = EtcdImport(source, client, leases)
       try await work.copy()
       guard !Interruption.isRequested else {
-        throw CommandFailure("interrupted after \(Figures.grouped(work.copied)) keys: repeat it")
+        throw CommandFailure("interrupted after \(Figures.counted(work.copied, "key")): repeat it")
       }
       var printer = Printer()
       try printer.line(
-        "copied \(Figures.grouped(work.copied)) keys, as they were at etcd's revision "
+        "copied \(Figures.counted(work.copied, "key")), as they were at etcd's revision "
           + "\(work.revision)")
       try printer.flush()
       guard follow else { return work }

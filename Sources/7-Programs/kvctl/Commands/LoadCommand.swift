@@ -69,7 +69,12 @@ struct LoadCommand: AsyncParsableCommand {
       try TextInput(file, encoding: encoding),
       RecordOptions(format: format, separator: separator, hasHeader: header))
     Interruption.watch()
-    try source.check(await sizes(client))
+    let sizes = try await sizes(client)
+    do throws(CommandFailure) {
+      try source.check(sizes)
+    } catch {
+      throw CommandFailure("\(error.message) (nothing was written)", status: error.status)
+    }
     if let note = source.note { Terminal.complain(note) }
     let start = ContinuousClock.now
     var loader = try Loader(

@@ -59,7 +59,8 @@ struct RestoreCommand: AsyncParsableCommand {
       Terminal.complain("the backups end at \(store.appliedTime.utc): later writes are not in them")
     }
     var lines = [
-      "\(Figures.grouped(store.statistics.keys)) keys at revision \(store.revision.number), hash "
+      "\(Figures.counted(store.statistics.keys, "key")) at revision \(store.revision.number), "
+        + "hash "
         + "\(Figures.hash(store.stateHash)), as of \(store.appliedTime.utc)"
     ]
     if let prefix {

@@ -43,7 +43,7 @@ struct Reversion {
 
   /// What was done.
   var summary: String {
-    "put back \(Figures.grouped(restored)) keys and deleted \(Figures.grouped(deleted))"
+    "put back \(Figures.counted(restored, "key")) and deleted \(Figures.grouped(deleted))"
   }
 
   private mutating func undo(_ key: Bytes, _ item: KeyValue?, _ was: KeyValue?) async throws {

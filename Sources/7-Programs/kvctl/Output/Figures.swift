@@ -12,6 +12,11 @@ enum Figures {
     return text
   }
 
+  /// `1 key`, `1,000 keys`.
+  static func counted(_ number: some BinaryInteger, _ noun: String) -> String {
+    "\(grouped(number)) \(noun)\(number == 1 ? "" : "s")"
+  }
+
   /// A state's hash with all of its sixteen digits, as in JSON: so that two of them can be
   /// compared as text.
   static func hash(_ number: UInt64) -> String {

@@ -25,7 +25,7 @@ extension RecoveryPlan {
       "best       \(copies[best].directory): its log ends latest, at "
         + Self.words(copies[best].last),
       "kept       everything up to \(Self.words(kept)), written \(keptTime.utc):",
-      "           \(Figures.grouped(store.statistics.keys)) keys at revision "
+      "           \(Figures.counted(store.statistics.keys, "key")) at revision "
         + "\(store.revision.number), state \(Figures.hash(store.stateHash))",
     ]
     lines += fillLines

@@ -42,7 +42,7 @@ struct SnapshotVerify: ParsableCommand {
       "cluster    \(descriptor.cluster)",
       "position   entry \(position.index.number) of term \(position.term.number), written "
         + descriptor.logTime.utc,
-      "state      \(Figures.grouped(store.statistics.keys)) keys at revision "
+      "state      \(Figures.counted(store.statistics.keys, "key")) at revision "
         + "\(store.revision.number), hash \(Figures.hash(store.stateHash))",
       "bytes      \(Figures.grouped(source.size))",
     ]
