@@ -219,14 +219,13 @@ def idle_watches(programs: pathlib.Path, count: int = 10_000, puts: int = 20_000
         def cost() -> float:
             """The least of some trials: others on this machine only add to it."""
             costs = []
-            for _ in range(7):
+            for _ in range(3):
                 before = sum(server.processor_seconds for server in servers)
                 subprocess.run(bench, check=True, stdout=subprocess.DEVNULL)
                 after = sum(server.processor_seconds for server in servers)
                 costs.append((after - before) / puts * 1e6)
             return min(costs)
 
-        without = cost()
         before = leader.memory
         question = b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"
         quiet = Watchers(leader, count, lambda _: question)
@@ -237,8 +236,17 @@ def idle_watches(programs: pathlib.Path, count: int = 10_000, puts: int = 20_000
         watchers = Watchers(leader, count, lambda number: watch_request(f"key=idle/{number}"))
         watchers.settle(3)
         each = (leader.memory - before) / count
-        beside = cost()
         watchers.close()
+        # In turns, since the store grows and the machine's speed drifts.
+        pairs = []
+        for _ in range(9):
+            time.sleep(1)
+            alone = cost()
+            watchers = Watchers(leader, count, lambda number: watch_request(f"key=idle/{number}"))
+            watchers.settle(1)
+            pairs.append((cost(), alone))
+            watchers.close()
+        beside, without = sorted(pairs, key=lambda pair: pair[0] / pair[1])[len(pairs) // 2]
         print(
             f"{count:,} idle watches: {each / 1024:.2f} KiB each, {connection / 1024:.2f} of them "
             f"for the connection; a put takes all nodes {beside:.1f} µs beside them and "
