@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import RaftTypes
 
 extension StoreView {
   /// Whether a comparison holds, as in etcd: for every key of its range; for a range without keys,
