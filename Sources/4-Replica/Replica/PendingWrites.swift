@@ -34,6 +34,8 @@ struct PendingWrites: Sendable {
 
   private var runs: [Run] = [Run()]
 
+  var isEmpty: Bool { runs.count == 1 && runs[0].isDone }
+
   mutating func add(_ write: Appended) {
     let last = runs.count - 1
     if let newest = runs[last].writes.last, newest.position.index >= write.position.index {

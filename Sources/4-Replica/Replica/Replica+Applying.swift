@@ -17,7 +17,7 @@ extension Replica {
         break
       }
       let result = store.apply(entry)
-      settle(entry.position, result)
+      if !writes.isEmpty { settle(entry.position, result) }
       switch entry.payload {
       case .command(let bytes): marking.count(bytes.count, at: now)
       case .genesis(let cluster, _): self.cluster = cluster

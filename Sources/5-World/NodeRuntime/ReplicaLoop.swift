@@ -29,6 +29,9 @@ package final class ReplicaLoop<Files: FileSystem, Links: PeerLinks>
 where Files: Sendable {
   package let eventLoop: any EventLoop
   package private(set) var replica: Replica
+  /// As of the last turn. Each request asks for them, and reading `replica` copies all of it.
+  package private(set) var stamp: ReplyStamp
+  package private(set) var leader: NodeID?
   package var links: Links
   private let storage: StorageWorker<Files>
   private let snapshots: SnapshotWorkers<Files>
@@ -63,6 +66,7 @@ where Files: Sendable {
     self.eventLoop = eventLoop
     self.replica = replica
     wasMember = replica.core.membership?.members[replica.settings.id] != nil
+    (stamp, leader) = (replica.ownStamp, replica.core.leader)
     self.links = links
     self.storage = storage
     self.snapshots = snapshots
@@ -94,9 +98,15 @@ where Files: Sendable {
     inputs.reserveCapacity(arrived.count)
     let begun = BootClock.now()
     let effects = replica.step(arrived, at: begun, wallClock: BootClock.logTime())
+    (stamp, leader) = Self.standing(of: &replica)
     honour(effects)
     keepTime(effects.nextDeadline)
     turnTimes.record(BootClock.now().since(begun))
+  }
+
+  // `inout` only so that it is looked at in its place.
+  @inline(never) private static func standing(of replica: inout Replica) -> (ReplyStamp, NodeID?) {
+    (replica.ownStamp, replica.core.leader)
   }
 
   // In the order of the slots: ReplicaEffects says what depends on it.

@@ -51,6 +51,10 @@ package final class EtcdServer {
       HTTP2Setting(parameter: .initialWindowSize, value: Limits.streamWindow),
     ]
     connection.controlFrameRateLimit.maximumCount = Limits.controlFrames
+    // They guard who passes requests on as HTTP/1.1. Here a few fields are compared, and messages
+    // carry their own lengths.
+    connection.headerBlockValidation = .disabled
+    connection.contentLengthValidation = .disabled
     var stream = NIOHTTP2Handler.StreamConfiguration()
     stream.streamResetFrameRateLimit.maximumCount = Limits.resets
     try channel.pipeline.syncOperations.addHandlers([

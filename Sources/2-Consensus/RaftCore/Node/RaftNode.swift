@@ -193,7 +193,8 @@ extension RaftNode {
     }
   }
 
-  public var isLeader: Bool { if case .leader = role { true } else { false } }
+  // Inlined, it keeps the role alive through the next step, which then copies a leader's tables.
+  @inline(never) public var isLeader: Bool { if case .leader = role { true } else { false } }
 
   /// Whether this disk may vote: it is the one the cluster trusts under this id. A learner may: it
   /// could have been promoted without knowing (pitfall 25). A disk that no configuration names may

@@ -135,7 +135,7 @@ extension RaftNode {
   private func newlyAnsweredRound() -> UInt64? {
     guard case .leader(let leadership) = role, let membership else { return nil }
     let newest = leadership.rounds.newest
-    let round = Quorum.reached(in: membership) { voter in
+    let round = Quorum.reached(in: membership) { [id] voter in
       voter == id ? newest : leadership.progress[voter]?.round ?? 0
     }
     return round > leadership.rounds.confirmed ? round : nil

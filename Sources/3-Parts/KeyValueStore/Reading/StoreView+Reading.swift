@@ -75,7 +75,7 @@ extension StoreView {
   func newestPage(
     _ query: RangeQuery, at revision: Revision, _ budget: inout PageBudget
   ) -> RangeResult {
-    query.withBounds { range, rest in
+    query.withBounds { [live] range, rest in
       let count = live.count(in: range)
       var page = Page(query, budget)
       if page.wantsItems {

@@ -199,7 +199,7 @@ extension Replica {
   mutating func passWatches() {
     watches.silentFrom =
       core.leader == nil ? watches.silentFrom ?? now + settings.leaderPatience * 2 : nil
-    endWatches()
+    if watches.count > 0 { endWatches() }
     for tag in watches.ringing(at: now) {
       guard let watch = watches[tag] else { continue }
       if watch.purpose == .events, watch.end <= now {

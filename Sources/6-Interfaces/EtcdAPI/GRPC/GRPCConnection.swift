@@ -56,11 +56,11 @@ final class GRPCConnection: ChannelInboundHandler {
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    if let closed = event as? StreamClosedEvent {
+    // Each call brings several events, and a cast that fails is slow.
+    if type(of: event) == StreamClosedEvent.self, let closed = event as? StreamClosedEvent {
       streams.removeValue(forKey: closed.streamID)?.stop()
       if isDraining, streams.isEmpty { context.close(promise: nil) }
     }
-    context.fireUserInboundEventTriggered(event)
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {

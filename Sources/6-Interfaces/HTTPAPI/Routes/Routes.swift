@@ -8,15 +8,16 @@ enum Routes {
     + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + AddressRoutes.all + ServiceRoutes.all
     + RightsRoutes.all + MomentRoutes.all + NodeRoutes.all + EtcdRoutes.all
 
-  private static let keyPrefix = Array("/v1/kv/".utf8)
+  private static let keyPrefix: StaticString = "/v1/kv/"
 
   /// The route of a request, and what its path names, still percent-encoded.
   static func find(_ method: Method, _ path: Bytes) throws(Refusal) -> (Route, name: Bytes) {
     // HEAD is answered as GET without its body (RFC 9110, section 9.3.2).
     let wanted = method == .head ? Method.get : method
-    if path.starts(with: keyPrefix) {
+    let keyStart = keyPrefix.utf8CodeUnitCount
+    if path.span.extracting(first: keyStart).isExactly(keyPrefix) {
       for route in KeyRoutes.all where route.method == wanted {
-        if route.path.endsWithKey { return (route, path.dropFirst(keyPrefix.count)) }
+        if route.path.endsWithKey { return (route, path.dropFirst(keyStart)) }
         if let name = route.path.name(in: path) { return (route, name) }
       }
     } else {

@@ -13,7 +13,7 @@ extension ClientGateway: EtcdPort {
 
   var oldestRevision: Revision { replica?.replica.store.oldestRevision ?? Revision(1) }
 
-  var leader: NodeID? { replica?.replica.core.leader }
+  var leader: NodeID? { replica?.leader }
 
   var ownStatus: NodeStatus { condition.status }
 

@@ -81,7 +81,7 @@ final class ClientGateway: RequestPort {
   }
 
   var stamp: ReplyStamp {
-    replica?.replica.ownStamp
+    replica?.stamp
       ?? ReplyStamp(node: NodeID(0), term: .zero, index: .zero, revision: Revision(0))
   }
 
