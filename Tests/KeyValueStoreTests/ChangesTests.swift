@@ -108,4 +108,20 @@ struct ChangesTests {
     let events = try follow(store, from: before).first?.events
     #expect(events == [KeyEvent(.delete(key: bytes("a")))])
   }
+
+  @Test("the keys that changed are the same for who asks each time and for who asks once")
+  func changedKeys() {
+    var (store, dice) = (Store(cuttingBeyond: 3), Dice(seed: 1))
+    for _ in 0..<500 {
+      let before = store.revision
+      for _ in 0..<dice.next() % 8 {
+        let key = "\(dice.next() % 60)"
+        _ = dice.next() % 4 == 0 ? store.delete(.prefix(bytes(key))) : store.put(key, "")
+      }
+      var unasked = store
+      unasked.recent = nil
+      let wanted = unasked.changedKeys(after: before, most: 5).map { Set($0) }
+      #expect(store.changedKeys(after: before, most: 5).map { Set($0) } == wanted)
+    }
+  }
 }

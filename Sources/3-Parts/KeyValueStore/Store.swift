@@ -20,6 +20,7 @@ public struct Store: Sendable {
   // Beside `contents`, so that views do not share it: it is rebuilt when a snapshot is read.
   var garbage = Garbage()
   var severance = Severance()
+  var recent: RecentKeys?
   /// See `Limits.deletedSingly`; tests choose less.
   var deletedSingly = Limits.deletedSingly
 

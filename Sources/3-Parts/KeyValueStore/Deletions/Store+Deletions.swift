@@ -41,6 +41,7 @@ extension Store {
     for record in doomed {
       _ = contents.live.remove(Position(record.key))
       if record.info.hasLease { contents.leases.detach(record.key, from: record.lease) }
+      noteChange(of: record.key)
       let tombstone = Record.tombstone(
         key: record.key, at: revision.number, superseding: record)
       contents.graves.insert(tombstone)

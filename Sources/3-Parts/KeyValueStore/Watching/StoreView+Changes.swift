@@ -143,13 +143,4 @@ extension Store {
   ) throws(StoreRefusal) -> ChangePage {
     try contents.changes(after: start, query)
   }
-
-  /// Calls `body` with each key that was written or deleted after a revision.
-  /// - Returns: false when there are more than `most`, or many went at once: then not all were
-  ///   told.
-  public func changedKeys(
-    after revision: Revision, most: Int, _ body: (Bytes) -> Void
-  ) -> Bool {
-    contents.changedKeys(after: revision, most: most, body)
-  }
 }

@@ -39,6 +39,7 @@ extension Store {
   private mutating func account(for record: Record, replacing old: Int?) {
     contents.recordHash &+= record.stateHash
     contents.liveBytes += record.byteCount
+    noteChange(of: record.key)
     if let old {
       contents.liveBytes -= old
       contents.historyBytes += old

@@ -180,9 +180,14 @@ extension Replica {
       serve(tag)
     }
     guard watches.isAnyWaiting, store.revision > watches.seen else { return }
-    var keys: [Bytes] = []
-    let areAll = store.changedKeys(after: watches.seen, most: Self.keysAtOnce) { keys.append($0) }
-    let tags = areAll ? keys.flatMap { watches.tags(waitingFor: $0) } : watches.waiting
+    guard let keys = store.changedKeys(after: watches.seen, most: Self.keysAtOnce) else {
+      return wake(watches.waiting)
+    }
+    // Who was told of one key does not wait for the next any more.
+    for key in keys { wake(watches.tags(waitingFor: key)) }
+  }
+
+  private mutating func wake(_ tags: [UInt64]) {
     for tag in tags {
       watches.skip(tag)
       serve(tag)
