@@ -117,4 +117,15 @@ struct LockRequestTests {
       #expect(cluster.store.statistics.keys == (hasReturned ? 1 : 0))
     }
   }
+
+  @Test("nobody gets a lock whose holder stands behind more than a page of other keys")
+  func hiddenHolder() {
+    var cluster = Cluster()
+    for key in ["job/x/1", "job/x/2", "job/x/3", "job/x/4", "job/x/5", "job/z"] {
+      let put = Put(key: Bytes(key.utf8), value: Bytes(repeating: 0, count: 1 << 20))
+      _ = cluster.ask(.write(Command(.put(put)).encoded()[...]))
+    }
+    var lock = request()
+    #expect(cluster.run(&lock, from: lock.begin()) == .failed(.queueTooLong))
+  }
 }

@@ -123,6 +123,7 @@ package struct LockRequest: Sendable {
       return .ask(queue(as: view.id))
     case (.queueing, .transaction(let done)), (.looking, .transaction(let done)):
       guard case .range(let range)? = done.steps.last else { return .failed(.strangeAnswer) }
+      guard !range.more else { return .failed(.queueTooLong) }
       return judge(range.items, at: result.revision)
     case (.taking, .renewed(let times)):
       guard let lease, let place, let time = times.first, time > 0 else {
@@ -200,6 +201,11 @@ extension ClientRequest {
 }
 
 extension ClientError {
+  /// One page does not hold all places, so the holder may be missing from it.
+  package static let queueTooLong = ClientError(
+    .tooLarge,
+    "too many keys or bytes stand under NAME/ to tell whose turn it is: choose a name under which "
+      + "you keep no data", outcome: .notApplied, retryable: false)
   fileprivate static let strangeAnswer = ClientError(
     .internalError, "the cluster answered something else than was asked", outcome: .unknown,
     retryable: false)

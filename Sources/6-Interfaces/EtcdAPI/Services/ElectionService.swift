@@ -43,6 +43,7 @@ enum ElectionService {
     let places = KeyRange.prefix(try PlaceRequest(message).name + "/".utf8)
     questions.ask(.read(RangeQuery(range: places), .linearizable)) { reply in
       guard case .range(let page) = reply.body else { return answer(.failure(reply.body.failure)) }
+      guard !page.more else { return answer(.failure(.queueTooLong)) }
       guard let first = page.items.oldest else {
         return answer(.failure(Status(.unknown, "election: no leader")))
       }

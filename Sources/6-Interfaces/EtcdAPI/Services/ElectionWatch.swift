@@ -41,6 +41,7 @@ final class ElectionWatch: OpenCall, Subscriber {
     guard output != nil else { return }
     questions.ask(.read(RangeQuery(range: places), .linearizable)) { reply in
       guard case .range(let page) = reply.body else { return self.end(reply.body.failure) }
+      guard !page.more else { return self.end(.queueTooLong) }
       self.tell(page, self.questions.header(of: reply, at: page.readRevision))
     }
   }

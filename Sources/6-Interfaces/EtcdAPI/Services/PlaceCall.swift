@@ -73,12 +73,14 @@ final class PlaceCall: OpenCall, Subscriber {
         self.place = LeaderKey(name: self.request.name, key: key, lease: lease)
         // Meanwhile the client may have gone.
         guard self.output != nil else { return self.stop() }
-        self.judge(page.items, header)
+        self.judge(page, header)
       }
     }
   }
 
-  private func judge(_ items: [KeyValue], _ header: Header) {
+  private func judge(_ page: RangeResult, _ header: Header) {
+    guard !page.more else { return end(.queueTooLong) }
+    let items = page.items
     guard let key = place?.key, let own = items.first(where: { $0.key == key }) else {
       place = nil
       return end(.noSuchLease)
@@ -104,7 +106,7 @@ final class PlaceCall: OpenCall, Subscriber {
     questions.ask(.read(RangeQuery(range: places), .linearizable)) { reply in
       guard self.output != nil else { return }
       guard case .range(let page) = reply.body else { return self.end(reply.body.failure) }
-      self.judge(page.items, self.questions.header(of: reply, at: page.readRevision))
+      self.judge(page, self.questions.header(of: reply, at: page.readRevision))
     }
   }
 

@@ -13,6 +13,9 @@ extension Status {
   static let futureRevision = etcd(.outOfRange, "mvcc: required revision is a future revision")
   static let noSpace = etcd(.resourceExhausted, "mvcc: database space exceeded")
   static let tooManyRequests = etcd(.resourceExhausted, "too many requests")
+  /// One page does not hold all who stand at a lock, so the holder may be missing from it.
+  static let queueTooLong = Status(
+    .resourceExhausted, "too many keys or bytes stand under this name to tell whose turn it is")
   static let noSuchLease = etcd(.notFound, "requested lease not found")
   static let leaseExists = etcd(.failedPrecondition, "lease already exists")
   static let longLease = etcd(.outOfRange, "too large lease TTL")

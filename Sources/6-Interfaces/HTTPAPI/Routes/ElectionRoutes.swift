@@ -52,7 +52,7 @@ enum ElectionRoutes {
     let lock = try request.heldLock()
     let places = ClientRequest.read(RangeQuery(range: request.places), .linearizable)
     let first = SteppedAnswer.Step.ask(places) { reply throws(ClientError) in
-      let queue = LockQueue(lock.name, try reply.page().items)
+      let queue = LockQueue(lock.name, try reply.places().items)
       guard let place = queue.holders.first(where: { $0.createRevision == lock.token }) else {
         throw ClientError(.lockLost)
       }
@@ -70,7 +70,7 @@ enum ElectionRoutes {
 extension ReplyForm {
   fileprivate static func leader(_ name: Bytes) -> ReplyForm {
     ReplyForm(.read) { reply, response throws(ClientError) in
-      guard let leader = LockQueue(name, try reply.page().items).places.first else {
+      guard let leader = LockQueue(name, try reply.places().items).places.first else {
         throw ClientError(
           .notFound, "nobody leads", outcome: .notApplied, retryable: true)
       }

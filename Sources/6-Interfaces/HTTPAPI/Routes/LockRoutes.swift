@@ -60,7 +60,7 @@ extension ReplyForm {
 
   fileprivate static func queue(_ name: Bytes) -> ReplyForm {
     ReplyForm(.read) { reply, response throws(ClientError) in
-      let queue = LockQueue(name, try reply.page().items)
+      let queue = LockQueue(name, try reply.places().items)
       response.json.beginObject()
       response.json.member("holders", queue.holders)
       response.json.member("waiting", queue.waiting)
@@ -81,5 +81,14 @@ extension JSONWriter {
       endObject()
     }
     endArray()
+  }
+}
+
+extension ClientReply.Body {
+  /// All who stand at a lock.
+  func places() throws(ClientError) -> RangeResult {
+    let page = try page()
+    guard !page.more else { throw .queueTooLong }
+    return page
   }
 }

@@ -50,7 +50,7 @@ final class ElectionWatch: AnswerSource, ReplyReceiver, Subscriber {
     guard connection != nil else { return }
     do throws(ClientError) {
       if case .failed(let error) = reply.body { throw error }
-      let page = try reply.body.page()
+      let page = try reply.body.places()
       queue = LockQueue(request.key, page.items)
       let watch = WatchQuery(range: places, from: page.readRevision.next)
       // It may be another node's answer, which this one has yet to catch up with.
