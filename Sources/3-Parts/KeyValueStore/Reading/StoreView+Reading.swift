@@ -101,7 +101,10 @@ extension StoreView {
       var page = Page(query, budget)
       let count = query.after == nil || !page.wantsItems ? count(in: range, at: revision) : 0
       var scan = VersionScan(self, rest, at: revision, order: query.order)
-      while page.wantsItems, !page.more, let record = scan.next() {
+      // Behind the last one there may be many that came later.
+      var left = query.after == nil ? count : .max
+      while left > 0, page.wantsItems, !page.more, let record = scan.next() {
+        left -= 1
         if !page.add(record) { page.more = true }
       }
       return page.finish(count: count, revision: revision, &budget)
