@@ -193,4 +193,15 @@ struct ReadTests {
   private static func reply(_ round: UInt64) -> Message {
     .heartbeatReply(HeartbeatReply(round: round, mark: nil, applied: .zero))
   }
+
+  @Test("a read index commits what the follower has verified, and nothing of an older leader")
+  func readIndexCommits() throws {
+    var lone = Lone(log: [1, 1, 1], ballot: Ballot(term: Term(2), vote: nil))
+    try lone.append([], after: at(1, 3), term: 2)
+    for case .readIndexRequest(let request) in try lone.step(.read([1])).messages.map(\.message) {
+      let reply = ReadIndexReply(ticket: request.ticket, index: LogIndex(4))
+      try lone.receive(.readIndexReply(reply), term: 2)
+    }
+    #expect(lone.node.commit == LogIndex(3))
+  }
 }

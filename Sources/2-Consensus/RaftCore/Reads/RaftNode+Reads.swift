@@ -35,6 +35,9 @@ extension RaftNode {
 
   mutating func handle(_ reply: ReadIndexReply) {
     guard let asked = role.follower?.asked.remove(reply.ticket) else { return }
+    // A read index is a commit index of this leader (§6.4). Its heartbeat said no more than this
+    // node had acknowledged, and the reads would wait for the next one.
+    if let index = reply.index { advanceCommit(to: min(index, verified)) }
     for ticket in asked.tickets {
       if let index = reply.index {
         effects.readsReady.append(ReadReady(ticket: ticket, index: index))
