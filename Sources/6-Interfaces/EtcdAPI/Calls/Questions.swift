@@ -20,7 +20,8 @@ struct Questions {
         request, minIndex: minIndex, timeoutMilliseconds: patience, caller: caller), then)
   }
 
-  /// Has a command done.
+  /// Has a command done. As in etcd, a follower answers once it has applied it too: clients go on
+  /// with a watch or a serializable read there.
   /// - Parameter then: hears of it, or why it was not done.
   func write(
     _ command: Command, _ then: @escaping (Result<(CommandResult, Header), Status>) -> Void
@@ -31,19 +32,14 @@ struct Questions {
       switch reply.body {
       case .written(let result):
         if case .refused(let refusal) = result.outcome { return then(.failure(Status(refusal))) }
-        then(.success((result, header(of: reply, at: result.revision))))
+        let header = header(of: reply, at: result.revision)
+        guard port.stamp.index < reply.stamp.index else { return then(.success((result, header))) }
+        // A renewal changes nothing that could be read here, and is in a hurry.
+        if case .renewed = result.outcome { return then(.success((result, header))) }
+        // Any read that is not stale waits for all that is done. The write stands if it fails.
+        ask(.examine(.keys([]), .linearizable)) { _ in then(.success((result, header))) }
       case let body: then(.failure(body.failure))
       }
-    }
-  }
-
-  /// Waits until this node has done what it knows to be done, too: the leader may be another one.
-  func catchUp(_ then: @escaping () -> Void) {
-    // Any read that is not stale is answered by a state that has all of it.
-    ask(.read(RangeQuery(range: .key([0]), content: .countOnly), .linearizable)) { reply in
-      guard port.stamp.index < reply.stamp.index else { return then() }
-      let here = RangeQuery(range: .key([0]), content: .countOnly)
-      ask(.read(here, .stale), minIndex: reply.stamp.index) { _ in then() }
     }
   }
 

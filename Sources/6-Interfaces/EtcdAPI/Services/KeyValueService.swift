@@ -92,8 +92,7 @@ enum KeyValueService {
     }
     questions.write(Command(.compact(Revision(UInt64(request.revision))))) { result in
       switch result {
-      // A watch that the client begins now must know of it.
-      case .success((_, let header)): questions.catchUp { done(header) }
+      case .success((_, let header)): done(header)
       case .failure(let status): answer(.failure(status))
       }
     }
