@@ -26,7 +26,8 @@ struct LeaseClock: Sendable {
       last = nil
       return false
     }
-    guard let last else {
+    // The state is ahead when the last lease ended while more words of this leader were under way.
+    guard let last, clock <= told else {
       (told, passed, self.last) = (clock, .zero, now)
       return false
     }
