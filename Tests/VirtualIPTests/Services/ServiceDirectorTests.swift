@@ -34,4 +34,23 @@ struct ServiceDirectorTests {
     let turn = ServiceOperation.Turn(node: node, life: 1, linger: times.sublease, reason: .free)
     #expect(late == [ServiceOperation.pass(address, over: nil, next: turn)])
   }
+
+  @Test("a node gets no second address of a pool while the first is on its way through the log")
+  func underWay() {
+    let addresses = (1...2).compactMap { IPAddress(bytes: [10, 0, 0, $0]) }
+    let entries = addresses.map { ServiceEntry(ServiceAddress($0, name: "db", policy: .pool)) }
+    let times = ServiceTimes(electionMost: .milliseconds(600), heartbeat: .milliseconds(50))
+    var report = CandidateReport(life: 1, linger: times.sublease)
+    for address in addresses { report.health[address] = ServiceHealth(.healthy) }
+    var director = ServiceDirector(times)
+    director.lead(Term(1), at: Instant(nanoseconds: 0))
+
+    let now = Instant(nanoseconds: 60_000_000_000)
+    for (address, node) in zip(addresses, [NodeID(2), NodeID(1)]) {
+      _ = director.take(report, from: node, entries, at: now)
+      let decided = director.decide(entries, drained: [], leader: NodeID(1), at: now)
+      let turn = ServiceOperation.Turn(node: node, life: 1, linger: times.sublease, reason: .free)
+      #expect(decided == [ServiceOperation.pass(address, over: nil, next: turn)])
+    }
+  }
 }

@@ -16,6 +16,8 @@ package struct ServiceDirector: Hashable, Sendable {
   private struct Asked: Hashable, Sendable {
     let hold: UInt64?
     let isRecalled: Bool
+    /// Who is to get it.
+    let next: NodeID?
     let until: Instant
   }
 
@@ -98,6 +100,7 @@ package struct ServiceDirector: Hashable, Sendable {
     let verdicts = placement.verdicts()
     // Whoever is silent is looked at again when that counts.
     for one in heard.values { wake(at: one.at + times.silence, after: now) }
+    for last in asked.values { wake(at: last.until, after: now) }
     return entries.compactMap { entry in
       guard let verdict = verdicts[entry.service.address] else { return nil }
       return carryOut(verdict, entry, at: now)
@@ -132,7 +135,6 @@ package struct ServiceDirector: Hashable, Sendable {
     if let last = asked[address], last.hold == entry.hold?.number,
       last.isRecalled == entry.hold?.isRecalled ?? false, now < last.until
     {
-      wake(at: last.until, after: now)
       return nil
     }
     guard let hold = entry.hold else {
@@ -179,8 +181,10 @@ package struct ServiceDirector: Hashable, Sendable {
     _ operation: ServiceOperation, _ entry: ServiceEntry, at now: Instant
   ) -> ServiceOperation {
     let until = now + times.patience
+    let next: NodeID? = if case .pass(_, _, let turn) = operation { turn?.node } else { nil }
     asked[entry.service.address] = Asked(
-      hold: entry.hold?.number, isRecalled: entry.hold?.isRecalled ?? false, until: until)
+      hold: entry.hold?.number, isRecalled: entry.hold?.isRecalled ?? false, next: next,
+      until: until)
     wake(at: until, after: now)
     return operation
   }
@@ -203,13 +207,17 @@ package struct ServiceDirector: Hashable, Sendable {
     }
   }
 
-  /// The holders that are there.
+  /// The holders that are there, and those whom the log is about to name.
   private func holders(
     _ entries: [ServiceEntry], at now: Instant
   ) -> SortedMap<IPAddress, NodeID> {
     var holders = SortedMap<IPAddress, NodeID>()
     for entry in entries {
-      if let hold = entry.hold, isThere(hold, at: now) {
+      if let last = asked[entry.service.address], let next = last.next,
+        last.hold == entry.hold?.number, now < last.until
+      {
+        holders[entry.service.address] = next
+      } else if let hold = entry.hold, isThere(hold, at: now) {
         holders[entry.service.address] = hold.node
       }
     }
