@@ -161,4 +161,18 @@ struct StatusTests {
     trio.pass(.milliseconds(200))
     #expect(trio.error(1, tag)?.outcome == .notApplied)
   }
+
+  @Test("a new leader's first heartbeat does not tell a node whether it has caught up")
+  func firstHeartbeat() throws {
+    var (trio, leader, followers) = Trio.led()
+    trio.pass(.milliseconds(100))
+    #expect(trio[followers[0]].replica.hasAppliedInTerm)
+    let envelope = Envelope(
+      from: NodeID(UInt64(followers[1])), to: NodeID(UInt64(followers[0])),
+      term: trio[leader].replica.core.term.next,
+      message: .heartbeat(Heartbeat(round: 1, commit: .zero)))
+    trio.turn(followers[0], [.frame(.raft(envelope), from: envelope.from)])
+    #expect(trio[followers[0]].replica.lag == 0)
+    #expect(!trio[followers[0]].replica.hasAppliedInTerm)
+  }
 }

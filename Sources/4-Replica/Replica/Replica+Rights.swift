@@ -49,7 +49,7 @@ extension Replica {
       case .takeSnapshot, .transferLeadership, .changeMembership, .raiseLevel: true
       case .read, .examine, .watch, .awaitChange, .services, .clusterStatus, .membership: false
       }
-    return needsState && core.isLeader && core.log.term(at: store.appliedIndex) != core.term
+    return needsState && core.isLeader && !hasAppliedInTerm
   }
 
   /// A client's command with its caller, as it stands in the log; nil: it names one already, which

@@ -161,6 +161,10 @@ extension Replica {
   /// they may not even be in its log yet.
   package var lag: Int { core.chosen.distance(from: store.appliedIndex) }
 
+  /// Whether `lag` says all. A new leader's heartbeats name no more than this node has acknowledged
+  /// to it, which at first is nothing.
+  package var hasAppliedInTerm: Bool { core.log.term(at: store.appliedIndex) == core.term }
+
   /// Why this node could not hold the address if it led; nil: nothing is in the way.
   package var addressObstacle: String? { fitness.obstacle }
 }

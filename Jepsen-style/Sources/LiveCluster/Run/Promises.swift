@@ -31,11 +31,12 @@ final class Promises: Sendable {
     var commits: [(index: LogIndex, seenAt: UInt64)] = []
     while !isOver() {
       for id in nodes.ids {
+        let process = await Attendance(nodes, client).status(id)?.pid
         let isReady = PlainRequest.get("/readyz", of: nodes.endpoint(id))?.status == 200
-        // In this order: a node never has less than when it called itself ready.
+        // In this order: one process never has less than when it called itself ready.
         guard let status = await Attendance(nodes, client).status(id) else { continue }
         let known = commits.last { $0.seenAt + Limits.readyLag < watch.now }?.index ?? .zero
-        if isReady, status.appliedIndex < known {
+        if isReady, status.pid == process, status.appliedIndex < known {
           accuse(
             "\(id) called itself ready with \(status.appliedIndex.number) entries applied; 2 s "
               + "before \(known.number) were committed")

@@ -92,6 +92,14 @@ final class ClientGateway: RequestPort {
     let status = replica.ownStatus
     let hasLeader = replica.core.leader != nil
     let lag = replica.lag
+    let lack =
+      if lag > 0 {
+        "\(lag) entries that the cluster committed are not applied here"
+      } else if hasLeader, !replica.hasAppliedInTerm {
+        "nothing of the present leader is applied here yet"
+      } else {
+        ""
+      }
     return NodeCondition(
       isAlive: true, disk: replica.settings.incarnation, cluster: replica.settings.cluster,
       status: status, oldestRevision: replica.store.oldestRevision, leader: replica.leaderHint,
@@ -101,9 +109,7 @@ final class ClientGateway: RequestPort {
         .init(
           name: "leader", isPassed: hasLeader,
           detail: hasLeader ? "" : "no leader is known: is a majority of the voters running?"),
-        .init(
-          name: "caught_up", isPassed: lag == 0,
-          detail: lag == 0 ? "" : "\(lag) entries that the cluster committed are not applied here"),
+        .init(name: "caught_up", isPassed: lack.isEmpty, detail: lack),
         .init(
           name: "state", isPassed: replica.core.stateIsSound,
           detail: replica.core.stateIsSound
