@@ -27,6 +27,10 @@ extension World {
       if let leader { _ = ask(leader, .raiseLevel(to: nil)) }
       return
     }
+    upgrade(old)
+  }
+
+  func upgrade(_ old: SimulatedNode) {
     note("!!", "\(old.id) gets the new program")
     old.nextProgram = .newest
     guard old.isUp, old.pausedUntil == nil else { return }

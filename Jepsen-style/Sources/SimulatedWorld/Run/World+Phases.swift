@@ -183,6 +183,8 @@ extension World {
       resume(node)
     }
     if !node.isUp { try start(node) }
+    // It was no member when the level rose, and nobody talks to it now.
+    if isRaised, node.program < .newest { upgrade(node) }
   }
 
   private func reinforce() throws(Violation) -> [SimulatedNode] {
