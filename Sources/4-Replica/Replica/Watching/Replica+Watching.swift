@@ -111,7 +111,8 @@ extension Replica {
       // Of several keys, any may be gone.
       let put =
         query.range.end == .single ? (try? store.read(query))?.items.first?.modRevision : nil
-      if let put, put <= told {
+      // Who has seen nothing yet waits for the key to come, whether or not it was there once.
+      if put.map({ $0 <= told }) ?? (told == Revision(0)) {
         watches.update(tag) { $0.position = WatchPosition(newest) }
       } else if put == nil, told.next >= store.oldestChange {
         serve(tag)
