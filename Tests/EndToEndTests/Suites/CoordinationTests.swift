@@ -116,6 +116,21 @@ extension EndToEnd {
       }
     }
 
+    @Test("kvctl lock says why it ended its command while the cluster was silent")
+    func silentCluster() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let file = cluster.folder.path + "/runs"
+        let sleeper = try cluster.begin(
+          try #require(Programs.found).kvctl,
+          ["lock", "l", "--ttl", "2s"] + cluster.connection
+            + ["--", "sh", "-c", "echo yes > \(file); exec sleep 60"])
+        _ = try await eventually("the command runs") { Folder.text(file).first }
+        try cluster.kill(1)
+        let ended = try await sleeper.finish()
+        #expect(ended.code == 3 && ended.isOneLineOfErrors)
+      }
+    }
+
     @Test("a lock whose key somebody deletes is lost, and its command is ended")
     func deletedPlace() async throws {
       try await Cluster.use(nodes: 1) { cluster in

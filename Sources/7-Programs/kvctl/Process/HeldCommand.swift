@@ -26,6 +26,11 @@ struct HeldCommand {
       throw CommandFailure(
         "the lock was lost, and \(words.first ?? "waiting") was ended", status: .negative)
     }
+    guard let status else {
+      throw CommandFailure(
+        "the lock could not be renewed in time, and \(words[0]) was ended: see kvctl status",
+        status: .negative)
+    }
     exit(status)
   }
 
@@ -48,8 +53,8 @@ struct HeldCommand {
     }
   }
 
-  /// - Returns: the exit status.
-  private func follow(_ command: UserCommand.Running?) async -> Int32 {
+  /// - Returns: the exit status; nil when the command was told to end for the lock's sake.
+  private func follow(_ command: UserCommand.Running?) async -> Int32? {
     await withTaskGroup(of: Event?.self) { group in
       if let command { group.addTask { .ended(await command.ending()) } }
       group.addTask { await Self.signal() }
@@ -59,14 +64,17 @@ struct HeldCommand {
         return Task.isCancelled ? nil : .lost
       }
       defer { group.cancelAll() }
+      var wasAtRisk = false
       for await case let event? in group {
         switch event {
-        case .ended(let status): return status
+        case .ended(let status): return wasAtRisk ? nil : status
         case .signalled(let number, let isForUs):
           guard let command else { return 0 }
           if isForUs { command.signal(number) }
           group.addTask { await Self.signal() }
-        case .atRisk: command?.signal(SIGTERM)
+        case .atRisk:
+          wasAtRisk = true
+          command?.signal(SIGTERM)
         case .lost:
           guard let command else { return 1 }
           command.signal(SIGKILL)
