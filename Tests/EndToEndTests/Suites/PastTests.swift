@@ -26,6 +26,21 @@ extension EndToEnd {
       }
     }
 
+    @Test("a revert neither brings a lock of then back nor takes one of now away")
+    func locks() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let old = try await cluster.client.lock("shop/l")
+        try await old.release()
+        let new = try await cluster.client.lock("shop/l")
+        let done = try await cluster.ctl("revert", "shop/", "--revision", "\(old.token.number)")
+        #expect(done.output.contains("2 keys with a lease"))
+        try await cluster.client.put("k", "mine", holding: new.proof)
+        #expect(try await cluster.ctl("export", "shop/").errors.contains("--skip-leased"))
+        #expect(try await cluster.ctl("export", "shop/", "--skip-leased").output.isEmpty)
+        try await new.release()
+      }
+    }
+
     @Test("an import copies the keys and leases of a cluster that speaks etcd's API")
     func fromEtcd() async throws {
       try await Cluster.use(nodes: 1) { source in
@@ -60,6 +75,8 @@ extension EndToEnd {
         try await cluster.serves()
         for key in ["a/1", "a/2", "b"] { try await cluster.client.put(key, "new") }
         #expect(try await cluster.ctl("compact", "--keep", "1").code == 0)
+        let late = try await cluster.ctl("restore", backups, "--at", "now", "--prefix", "a/")
+        #expect(late.code == 1 && late.errors.contains("nothing was changed"))
         let done = try await cluster.ctl("restore", backups, "--prefix", "a/")
         #expect(done.code == 0, "\(done.errors)")
         #expect(try await cluster.ctl("ls", "--values").output == "a/1\told\nb\tnew\n")

@@ -14,6 +14,8 @@ struct ExportCommand: AsyncParsableCommand {
 
   @Argument(help: "Only keys with this prefix, with escapes.")
   var prefix: KeyText?
+  @Flag(help: "Leave out keys that live with a lease: locks, sessions, keys with a ttl.")
+  var skipLeased = false
   @OptionGroup var bounds: RangeOptions
   @OptionGroup var read: ReadOptions
   @OptionGroup var connection: ConnectionOptions
@@ -25,7 +27,12 @@ struct ExportCommand: AsyncParsableCommand {
       revision: try await read.wantedRevision(client))
     var printer = Printer()
     var json = JSONWriter()
+    var leased = 0
     for try await item in client.range(query, consistency: read.consistency) {
+      if item.lease != nil {
+        if skipLeased { continue }
+        leased += 1
+      }
       json.removeAll()
       json.beginObject()
       json.member("key", data: item.key)
@@ -34,5 +41,9 @@ struct ExportCommand: AsyncParsableCommand {
       try printer.line(json.bytes)
     }
     try printer.flush()
+    guard leased > 0 else { return }
+    Terminal.complain(
+      "an import would keep \(Figures.counted(leased, "key")) with a lease for ever, locks too: "
+        + "--skip-leased leaves such keys out")
   }
 }

@@ -56,12 +56,17 @@ struct RestoreCommand: AsyncParsableCommand {
     let state = try read()
     let store = state.store
     if at != nil, state.isLast {
-      Terminal.complain("the backups end at \(store.appliedTime.utc): later writes are not in them")
+      let end = "the backups end at \(store.appliedTime.utc)"
+      guard prefix == nil else {
+        throw CommandFailure(
+          "\(end), so later writes would be undone too: leave --at out if that is meant, or try "
+            + "kvctl revert; nothing was changed")
+      }
+      Terminal.complain("\(end): later writes are not in them")
     }
     var lines = [
       "\(Figures.counted(store.statistics.keys, "key")) at revision \(store.revision.number), "
-        + "hash "
-        + "\(Figures.hash(store.stateHash)), as of \(store.appliedTime.utc)"
+        + "hash \(Figures.hash(store.stateHash)), as of \(store.appliedTime.utc)"
     ]
     if let prefix {
       lines.append(try await putBack(.prefix(prefix.bytes), from: store))

@@ -9,6 +9,7 @@ struct Reversion {
   private let isRehearsal: Bool
   private var restored = 0
   private var deleted = 0
+  private var leased = 0
   private var transaction = Transaction(compare: [], success: [], failure: [])
   private var bytes = 0
   private var printer = Printer()
@@ -35,6 +36,11 @@ struct Reversion {
       if was != nil { old = try await before() }
       if item != nil { new = try await now.next() }
       guard was?.value != item?.value else { continue }
+      // A lock of then would be held for ever, and one of now be taken from its holder.
+      guard (was ?? item)?.lease == nil else {
+        leased += 1
+        continue
+      }
       try await undo(key, item, was)
     }
     try await write()
@@ -44,6 +50,7 @@ struct Reversion {
   /// What was done.
   var summary: String {
     "put back \(Figures.counted(restored, "key")) and deleted \(Figures.grouped(deleted))"
+      + (leased > 0 ? " (left out: \(Figures.counted(leased, "key")) with a lease)" : "")
   }
 
   private mutating func undo(_ key: Bytes, _ item: KeyValue?, _ was: KeyValue?) async throws {
