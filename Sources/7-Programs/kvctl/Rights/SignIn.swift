@@ -75,16 +75,23 @@ enum LoginFile {
     }
   }
 
+  /// Whether a token that was kept under a name may be shown at all of these.
+  static func isGood(_ cluster: String, at endpoints: [Endpoint]) -> Bool {
+    let known = cluster.split(separator: ",").map(String.init)
+    return endpoints.allSatisfy { known.contains($0.description) }
+  }
+
   static func token(for endpoints: [Endpoint]) -> String? {
-    let name = name(endpoints)
-    return lines().first { $0.cluster == name }?.token
+    lines().last { isGood($0.cluster, at: endpoints) }?.token
   }
 
   /// - Parameter token: nil: none any more.
   static func keep(_ token: String?, for endpoints: [Endpoint]) throws(CommandFailure) {
     guard let path else { throw CommandFailure("HOME is not set: there is no place for a token") }
     let name = name(endpoints)
-    var kept = lines().filter { $0.cluster != name }
+    var kept = lines().filter {
+      token == nil ? !isGood($0.cluster, at: endpoints) : $0.cluster != name
+    }
     if let token { kept.append((name, token)) }
     let text = kept.map { "\($0.cluster) \($0.token)\n" }.joined()
     let directory = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)])
