@@ -116,6 +116,7 @@ package struct LockRequest: Sendable {
 
   private mutating func hear(_ result: CommandResult) -> Step {
     switch (stage, result.outcome) {
+    case (.queueing, .refused(.leaseNotFound)): return .failed(.leaseEnded)
     case (_, .refused(let refusal)): return .failed(ClientError(refusal))
     case (.granting, .lease(let view)):
       lease = view.id

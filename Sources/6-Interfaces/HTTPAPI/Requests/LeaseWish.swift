@@ -43,7 +43,8 @@ struct LeaseWish {
       }
       try scanner.finish()
     } catch {
-      let example = members == [.value] ? #"{"value":"…"}"# : #"{"ttl":"10s"}"#
+      let example =
+        members == [.value] || found.last == .value ? #"{"value":"…"}"# : #"{"ttl":"10s"}"#
       throw .badRequest("the body cannot be read, it is as \(example): \(error)")
     }
     if value.count > limits.valueBytes { throw .exceeds("value_bytes", limits.valueBytes) }

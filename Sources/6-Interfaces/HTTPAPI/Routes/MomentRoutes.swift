@@ -30,7 +30,8 @@ extension ReplyForm {
     guard case .found(.moment(let found)) = reply else { throw .unexpectedReply }
     guard let found else {
       throw ClientError(
-        .notFound, "history does not reach back so far: history.keep says how far it does",
+        .notFound,
+        "history does not reach back so far: the cluster is younger, or see history.keep",
         outcome: .notApplied, retryable: false)
     }
     response.json.beginObject()
