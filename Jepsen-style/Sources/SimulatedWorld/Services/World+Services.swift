@@ -190,6 +190,10 @@ extension World {
     guard let table = leader?.process?.replica.store.services, table.drained.isEmpty else {
       return false
     }
+    // The leader may have decided a move that is not applied yet.
+    guard leader?.process?.replica.core.log.last.index == leader?.process?.view.applied else {
+      return false
+    }
     let isCrowded = nodes.count { canServe($0.id) } < 2
     return services.allSatisfy { service in
       guard let entry = table.entries[service.address] else { return false }
