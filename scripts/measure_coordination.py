@@ -208,7 +208,7 @@ def write_to_etcd(server: Server, count: int) -> None:
     repeat(server, post("POST", "/v3/kv/put", json.dumps(pair).encode()), count)
 
 
-def idle_watches(programs: pathlib.Path, count: int = 10_000, puts: int = 20_000) -> None:
+def idle_watches(programs: pathlib.Path, count: int = 10_000, puts: int = 40_000) -> None:
     with quoin(programs, 3) as servers:
         leader = servers[0]
         bench = [
