@@ -175,4 +175,15 @@ struct StatusTests {
     #expect(trio[followers[0]].replica.lag == 0)
     #expect(!trio[followers[0]].replica.hasAppliedInTerm)
   }
+
+  @Test("a renewed disk that a node met before it led is taken in, and not counted as the old one")
+  func diskMetEarlier() {
+    var (trio, leader, followers) = Trio.led()
+    let (next, renewed) = (followers[0], NodeID(UInt64(followers[1])))
+    trio.turn(next, [.peerDisk(renewed, DiskIncarnation(77))])
+    _ = trio.call(leader, .transferLeadership(to: NodeID(UInt64(next))))
+    trio.pass(.milliseconds(500))
+    let member = trio[next].replica.core.membership?.members[renewed]
+    #expect(member?.incarnation == DiskIncarnation(77))
+  }
 }

@@ -13,6 +13,7 @@ extension Replica {
     case .raft(let envelope):
       // A message that names another sender than the connection's is dropped.
       if envelope.from == peer { inputs.append(.received(envelope)) }
+      if !disksMet.isEmpty, case .heartbeatReply = envelope.message { tellDisk(of: peer) }
     case .forward(let call):
       do throws(DecodingFault) {
         begin(try ClientCall(decoding: call.bytes), .peer(peer, id: call.id))
@@ -35,6 +36,18 @@ extension Replica {
     case .addressReleased(let term): addressWasReleased(term, by: peer)
     case .holdReleased(let number): services.director.released(number, by: peer)
     case .flows(let update): inherited.take(update)
+    }
+  }
+
+  /// Only a leader takes a new disk in, and the connection that showed it may be older than this
+  /// leadership: one that begins with a snapshot is not refused, as its membership looks newer. An
+  /// answer to a heartbeat proves that the connection still stands.
+  private mutating func tellDisk(of peer: NodeID) {
+    guard core.isLeader, let disk = disksMet[peer] else { return }
+    if core.membership?.members[peer]?.incarnation == disk {
+      disksMet[peer] = nil
+    } else {
+      inputs.append(.peerDisk(peer, disk))
     }
   }
 

@@ -73,6 +73,8 @@ package struct Replica: Sendable {
   var connectedTo: Reach?
   /// What peers have said that they understand.
   var levels = SortedMap<NodeID, Level>()
+  /// On which disks peers were met last, until this node leads and finds them in the membership.
+  var disksMet = SortedMap<NodeID, DiskIncarnation>()
 
   // This turn.
   var now: Instant
@@ -174,6 +176,7 @@ package struct Replica: Sendable {
     case .linkLost(let peer, let loss): linkLost(peer, loss)
     case .peerDisk(let peer, let disk):
       sharing.repeatAll()
+      disksMet[peer] = disk
       inputs.append(.peerDisk(peer, disk))
     case .peerLevel(let peer, let level): levels[peer] = level
     case .backupFault(let fault): backupFault = fault
