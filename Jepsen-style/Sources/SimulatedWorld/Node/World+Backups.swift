@@ -55,6 +55,8 @@ extension World {
     return nodes.allSatisfy { other in
       if other === node { return true }
       guard membership.isVoter(other.id) else {
+        // One that has not heard of its removal is a majority with a copy from before that.
+        guard !other.takesItselfForVoter else { return false }
         return other.ballot.term >= core.term || !other.hasKnownMembers
       }
       return other.process?.view.term == core.term && other.process?.view.leader == leader.id
@@ -64,6 +66,14 @@ extension World {
 }
 
 extension SimulatedNode {
+  /// Of one that is down it is assumed.
+  fileprivate var takesItselfForVoter: Bool {
+    guard let core = process?.replica.core else { return hasKnownMembers }
+    return [core.membership, core.configurations.at(core.commit)].contains {
+      $0?.isVoter(id) == true
+    }
+  }
+
   fileprivate var hasKnownMembers: Bool {
     lastConfiguration != nil || process?.configuration != nil
   }
