@@ -12,9 +12,8 @@ struct ListeningSocket: Equatable {
   /// All of this network namespace; none when /proc does not tell.
   static func all() -> [ListeningSocket] {
     ["/proc/net/tcp", "/proc/net/tcp6"].flatMap { path in
-      ProcessFile.lines(path).dropFirst().map(ListeningSocket.init(line:))
-        // Those that listen come first.
-        .prefix { $0 != nil }.compactMap { $0 }
+      // Those that listen come first, and a busy node has thousands of others.
+      ProcessFile.lines(path) { ListeningSocket(line: $0) != nil }.compactMap(Self.init(line:))
     }
   }
 

@@ -63,7 +63,9 @@ struct PortOwner: Equatable {
       if let only, ProcessFile.lines("/proc/\(pid)/comm").first.map(String.init) != only {
         continue
       }
-      let files = Self.names(in: "/proc/\(pid)/fd").compactMap {
+      // Listeners and the lock are opened first; a busy node has thousands more.
+      let files = Self.names(in: "/proc/\(pid)/fd").compactMap { Int($0) }.sorted().lazy.compactMap
+      {
         Self.link("/proc/\(pid)/fd/\($0)")
       }
       guard files.contains(where: wanted.contains) else { continue }
