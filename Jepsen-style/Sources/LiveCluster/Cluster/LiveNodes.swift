@@ -12,6 +12,8 @@ package final class LiveNodes: Sendable {
     var ended: Set<NodeID> = []
     /// Those that run the other version of the program.
     var others: Set<NodeID> = []
+    /// Those whose newest process does.
+    var startedAsOther: Set<NodeID> = []
     /// Those that run in a container.
     var contained: Set<NodeID> = []
   }
@@ -78,7 +80,9 @@ package final class LiveNodes: Sendable {
     // finds no arguments: so env(1) is the first, and becomes kvnode.
     let first = fakesClock ? ["env"] : []
     let (program, isContained) = state.withLock { state in
-      (
+      state.startedAsOther.remove(id)
+      if state.others.contains(id) { state.startedAsOther.insert(id) }
+      return (
         state.others.contains(id) ? programs.other : nil,
         state.contained.contains(id)
       )
@@ -94,6 +98,8 @@ package final class LiveNodes: Sendable {
       state.ended.remove(id)
     }
   }
+
+  func runsOtherVersion(_ id: NodeID) -> Bool { state.withLock { $0.startedAsOther.contains(id) } }
 
   /// From its next start on the node runs the other version of the program, or again the first.
   /// - Returns: who runs the other one then.

@@ -32,6 +32,8 @@ final class Promises: Sendable {
     while !isOver() {
       for id in nodes.ids {
         let process = await Attendance(nodes, client).status(id)?.pid
+        // A released program may call itself ready too early, which no change here can mend.
+        guard !nodes.runsOtherVersion(id) else { continue }
         let isReady = PlainRequest.get("/readyz", of: nodes.endpoint(id))?.status == 200
         // In this order: one process never has less than when it called itself ready.
         guard let status = await Attendance(nodes, client).status(id) else { continue }
