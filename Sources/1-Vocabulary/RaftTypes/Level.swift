@@ -12,7 +12,7 @@ public struct Level: Comparable, Hashable, Sendable, CustomStringConvertible {
   /// Of clusters whose log says nothing about it.
   public static let first = Level(1)
   /// The highest that this build understands.
-  public static let newest = Level(3)
+  public static let newest = Level(4)
 
   @inlinable public static func < (a: Level, b: Level) -> Bool { a.number < b.number }
   public var description: String { "level \(number)" }
