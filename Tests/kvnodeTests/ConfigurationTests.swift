@@ -135,6 +135,12 @@ struct ConfigurationTests {
     #expect(await fault(Self.whole, ["--node-id="]).contains("--node-id needs a value"))
   }
 
+  @Test("a comma in a flag that takes one value is part of the value")
+  func comma() async throws {
+    let configuration = try await load(Self.whole, ["--audit-file", "/var/log/a,b.log"])
+    #expect(configuration.auditFile == "/var/log/a,b.log")
+  }
+
   @Test("a flag given twice is refused by name, also when both say the same")
   func repeated() async {
     for flags in [

@@ -1,29 +1,26 @@
-/// The command line, checked for words that mean nothing, or two things: a mistyped option must not
-/// be ignored in silence.
+/// The command line. An unknown, repeated or empty flag is an error.
 struct Flags {
   /// The configuration file, if one is named.
-  let file: String?
-  /// Those that are given.
-  let names: Set<String>
+  private(set) var file: String?
+  /// Several values only where the key is a list.
+  private(set) var values: [ConfigurationKey: [String]] = [:]
 
   init(_ arguments: [String]) throws(ConfigurationFault) {
-    var file: String?
-    var names: Set<String> = []
     var rest = arguments.dropFirst()
-    let known = ConfigurationKey.allCases.map(\.flag) + ["--config"]
-    var seen = Set<String>()
-    let lists = ConfigurationKey.allCases.filter(\.isList).map(\.flag)
     while let word = rest.popFirst() {
       let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       let flag = String(parts[0])
-      guard known.contains(flag) else { throw .unknownFlag(word) }
+      let key = ConfigurationKey.allCases.first { $0.flag == flag }
+      guard key != nil || flag == "--config" else { throw .unknownFlag(word) }
       guard let value = parts.count == 2 ? String(parts[1]) : rest.popFirst(), !value.isEmpty
       else { throw .missingValue(flag) }
-      guard seen.insert(flag).inserted || lists.contains(flag) else { throw .repeated(flag) }
-      if flag == "--config" { file = value }
-      names.insert(flag)
+      if let key {
+        guard key.isList || values[key] == nil else { throw .repeated(flag) }
+        values[key, default: []].append(value)
+      } else {
+        guard file == nil else { throw .repeated(flag) }
+        file = value
+      }
     }
-    self.file = file
-    self.names = names
   }
 }

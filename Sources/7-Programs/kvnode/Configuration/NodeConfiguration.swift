@@ -1,4 +1,3 @@
-import Configuration
 import Foundation
 import HTTPAPI
 import Logging
@@ -39,11 +38,10 @@ struct NodeConfiguration: Sendable {
     _ arguments: [String], environment: [String: String] = ProcessInfo.processInfo.environment
   ) async throws(ConfigurationFault) -> NodeConfiguration {
     let flags = try Flags(arguments)
-    let reader = try await Sources.reader(arguments, environment, file: flags.file)
+    let values = try Values(flags, environment: environment)
     let isDataSaid =
-      flags.names.contains(ConfigurationKey.nodeData.flag)
-      || environment[ConfigurationKey.nodeData.variable] != nil
-    return try NodeConfiguration(Values(reader: reader), in: isDataSaid ? nil : flags.file)
+      flags.values[.nodeData] != nil || environment[ConfigurationKey.nodeData.variable] != nil
+    return try NodeConfiguration(values, in: isDataSaid ? nil : flags.file)
   }
 
   /// - Parameter file: the one that alone may say where the data is.
@@ -85,9 +83,7 @@ struct NodeConfiguration: Sendable {
   }
 
   private static func history(_ values: Values) throws(ConfigurationFault) -> HistoryLimit {
-    guard let words = values.list(.historyKeep) ?? values[.historyKeep].map({ [$0] }) else {
-      return HistoryLimit()
-    }
+    guard let words = values.list(.historyKeep) else { return HistoryLimit() }
     guard let limit = HistoryLimit(words: words) else {
       throw .unusable(.historyKeep, words.joined(separator: ", "), HistoryLimit.expected)
     }

@@ -1,22 +1,22 @@
-import Configuration
-
-/// The configured values as text; YAML may hold a number where a name is meant.
+/// The configured values as text. A flag overrides the environment, which overrides the file.
 struct Values {
-  let reader: ConfigReader
+  private var values: [ConfigurationKey: [String]]
 
-  subscript(key: ConfigurationKey) -> String? {
-    let name = ConfigKey(stringLiteral: key.rawValue)
-    return reader.string(forKey: name) ?? reader.int(forKey: name).map(String.init)
+  init(_ flags: Flags, environment: [String: String]) throws(ConfigurationFault) {
+    values = try flags.file.map(ConfigurationFile.read) ?? [:]
+    for key in ConfigurationKey.allCases {
+      if let value = flags.values[key] ?? environment[key.variable].map({ [$0] }) {
+        values[key] = value
+      }
+    }
   }
 
-  /// One or several: a list in YAML, commas elsewhere or in YAML's text; nil when there is none.
+  subscript(key: ConfigurationKey) -> String? { values[key]?.joined(separator: ",") }
+
+  /// The items of a YAML list, of repeated flags or of comma-separated text; nil if not set.
   func list(_ key: ConfigurationKey) -> [String]? {
-    let key = ConfigKey(stringLiteral: key.rawValue)
-    let words =
-      reader.stringArray(forKey: key)
-      ?? reader.string(forKey: key)?.split(separator: ",", omittingEmptySubsequences: false)
-      .map(String.init)
-    return words?.map { word in String(word.filter { $0 != " " }) }
+    values[key]?.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
+      .map { String($0.filter { !$0.isWhitespace }) }
   }
 
   func required(_ key: ConfigurationKey) throws(ConfigurationFault) -> String {
