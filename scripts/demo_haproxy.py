@@ -78,7 +78,6 @@ def under_load(what: str, strike: Callable[[], None]) -> haproxy_clients.Count:
 def demonstrate(lab: Proxies) -> None:
     """Moves the address, and kills one thing after the other, while clients ask."""
     lab.serve()
-    lab.upgrade()
     nodes = ",".join(map(str, PROXIES))
     check = f"http://127.0.0.1:{PORT}/alive"
     options = ("--name", "web", "--nodes", nodes, "--check", check, "--interval", "50ms")

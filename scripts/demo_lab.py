@@ -37,17 +37,6 @@ class Lab:
         command = inside("cl", self.kvctl, *words, "--endpoints", nodes)
         return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
-    def upgrade(self) -> None:
-        """Lets the cluster use addresses, once all of its nodes have met."""
-        for _ in range(50):
-            try:
-                self.control("cluster", "upgrade")
-            except subprocess.CalledProcessError:
-                time.sleep(0.2)
-            else:
-                return
-        raise SystemExit("the cluster's nodes do not meet: see scripts/lab status")
-
     def holder(self, address: str, beside: int | None = None) -> int:
         """Waits until a node has the address, another one than `beside`."""
         deadline = time.monotonic() + 20

@@ -166,7 +166,6 @@ class Story:
     def begin(self) -> None:
         """Makes the database cluster, its address and its table, and lets the clients begin."""
         lab = self.lab
-        lab.upgrade()
         for number in HOSTS:
             lab.start_patroni(number)
         check = ("--policy", "follow", "--check", "http://127.0.0.1:8008/primary")

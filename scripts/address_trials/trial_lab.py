@@ -151,7 +151,6 @@ def standing(programs: Path, data: Path) -> Iterator[TrialLab]:
         lab = TrialLab(programs, data, Path(folder))
         try:
             lab.up()
-            lab.upgrade()
             lab.serve()
             lab.test_observer()
             lab.observer = Observer()

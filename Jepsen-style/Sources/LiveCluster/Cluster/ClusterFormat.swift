@@ -15,7 +15,7 @@ enum ClusterFormat {
   }
 
   /// Draws a new cluster, and formats the disks of its founders.
-  static func write(_ founders: [Place]) throws(LiveFailure) {
+  static func write(_ founders: [Place], level: Level) throws(LiveFailure) {
     var chance = SystemRandomNumberGenerator()
     let cluster = ClusterID(chance.next(), epoch: 1)
     let members = founders.map { place in
@@ -35,7 +35,7 @@ enum ClusterFormat {
         cluster: cluster, node: place.id, incarnation: member.incarnation)
       do {
         try files.makeRoot()
-        try WriteAheadLog.format(files, identity, genesis: genesis)
+        try WriteAheadLog.format(files, identity, genesis: genesis, level: level)
       } catch {
         throw LiveFailure("cannot format \(place.data): \(error)")
       }

@@ -40,7 +40,8 @@ package final class LiveNodes: Sendable {
     self.fakesClock = fakesClock
     try Folder.make(folder)
     janitor = try Janitor(log: folder + "/janitor.log")
-    try ClusterFormat.write(ids.map { Self.place($0, network, folder) })
+    // A release that takes turns with this build may know no higher level.
+    try ClusterFormat.write(ids.map { Self.place($0, network, folder) }, level: .first)
   }
 
   private static func place(

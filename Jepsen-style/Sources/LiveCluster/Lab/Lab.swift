@@ -63,7 +63,7 @@ package struct Lab: Sendable {
       try Self.down(in: folder)
       try Folder.make(folder)
       try Folder.make(folder + "/programs")
-      try ClusterFormat.write(plan.hosts.map(place))
+      try ClusterFormat.write(plan.hosts.map(place), level: .newest)
       try LabSegment.build(plan)
       // Last: a lab without its plan is a torso, which the next command takes away.
       try TextFile.write(plan.text, to: folder + "/plan")
