@@ -13,11 +13,17 @@ enum Floor: Int {
   }
 }
 
-let settings: [SwiftSetting] = [
-  .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
-  .enableUpcomingFeature("InternalImportsByDefault"),
-  .enableUpcomingFeature("MemberImportVisibility"), .treatAllWarnings(as: .error),
-]
+// The scripts test the optimised modules that they ship. On the command line this flag would apply
+// to the dependencies too: docs/decisions/0008-one-build.md.
+let testable: [SwiftSetting] =
+  Context.environment["QUOIN_TESTABLE"] == nil ? [] : [.unsafeFlags(["-enable-testing"])]
+
+let settings: [SwiftSetting] =
+  testable + [
+    .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
+    .enableUpcomingFeature("InternalImportsByDefault"),
+    .enableUpcomingFeature("MemberImportVisibility"), .treatAllWarnings(as: .error),
+  ]
 
 // Programs carry Swift's runtime with them when the scripts build them, and nothing but their
 // linking differs: docs/decisions/0008-one-build.md. The libraries are those that Foundation's
@@ -421,7 +427,28 @@ let package = Package(
   ]
 )
 
-// `scripts/test --only` builds some tests alone, and of the house only what they need.
-if let only = Context.environment["QUOIN_TESTS"]?.split(separator: " ").map(String.init) {
+func names(in variable: String) -> [String]? {
+  Context.environment[variable]?.split(separator: " ").map(String.init)
+}
+
+// `scripts/test --only` builds these test targets and no others.
+if let only = names(in: "QUOIN_TESTS") {
   package.targets.removeAll { $0.type == .test && !only.contains($0.name) }
+}
+
+// `swift build` takes one product or all. This makes "all" the named executables.
+if let executables = names(in: "QUOIN_EXECUTABLES") {
+  var needed = Set<String>()
+  var pending = executables
+  while let name = pending.popLast() {
+    guard needed.insert(name).inserted else { continue }
+    for dependency in package.targets.first(where: { $0.name == name })?.dependencies ?? [] {
+      switch dependency {
+      case .targetItem(let name, _), .byNameItem(let name, _): pending.append(name)
+      case _: break
+      }
+    }
+  }
+  package.targets.removeAll { !needed.contains($0.name) }
+  package.products.removeAll { !executables.contains($0.name) }
 }

@@ -1,30 +1,8 @@
 # shellcheck shell=bash
-# What the scripts share: where the house stands, what it needs, and the one way to build it.
-# Sourced by its neighbours, never run.
+# What the scripts share: paths, package installation and linting. Sourced, never run.
 set -euo pipefail
 
 root=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd)
-programs=$root/.build/release
-
-# One configuration for programs and tests, so that one .build folder serves both and nothing is
-# compiled twice. The import check stops a module that leans on one it did not declare. What is
-# checked for exclusive access at run time, and where: docs/decisions/0008-one-build.md.
-configuration=(
-  --package-path "$root" --configuration release -Xswiftc -enable-testing
-  -Xswiftc -enforce-exclusivity=unchecked --explicit-target-dependency-import-check error
-)
-
-# Turns to another build, with the checks that the usual one leaves out.
-check_exclusive_access() {
-  configuration=("${configuration[@]/#-enforce-exclusivity=unchecked/-enforce-exclusivity=checked}")
-  configuration+=(--scratch-path "$root/.build-checked")
-  programs=$root/.build-checked/release
-}
-
-# What the programs say of themselves with --version.
-if QUOIN_COMMIT=$(git -C "$root" describe --always --dirty=+ --exclude '*' 2>/dev/null); then
-  export QUOIN_COMMIT
-fi
 
 # Debian packages beyond a Swift toolchain: git fetches the Swift packages, liblz4 compresses,
 # jemalloc is kvnode's heap.
@@ -35,7 +13,7 @@ lab_packages=(iproute2 nftables libfaketime)
 count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
-shell_sources=(scripts/{house.sh,address-trials,benchmarks,budget,check,client-suites,compare-etcd,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,down,failover-soak,faultlab,fix,instructions,lab,package,stress,test,up} Jepsen-style/live-matrix .ci/run
+shell_sources=(scripts/{house.sh,build.sh,address-trials,benchmarks,budget,check,client-suites,compare-etcd,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,down,failover-soak,faultlab,fix,instructions,lab,package,package-trial,stress,test,up} Jepsen-style/live-matrix .ci/run
   scripts/packaging/{postinst,prerm,postrm})
 
 say() { printf '==> %s\n' "$*"; }
@@ -99,64 +77,6 @@ install_lab() {
     say "without ${missing[*]} some tests will skip, or instructions will not be counted"
 }
 
-# Programs carry Swift's runtime with them where the toolchain has all that this takes: Package.swift
-# and docs/decisions/0008-one-build.md. The tests' bundle cannot.
-link_runtime() {
-  local resources library
-  resources=$(swift -print-target-info | sed -n 's/.*"runtimeResourcePath": "\(.*\)".*/\1/p')
-  for library in swiftCore CoreFoundation _FoundationICU _FoundationCShims _FoundationCollections; do
-    [[ -e ${resources}_static/linux/lib$library.a ]] || return 0
-  done
-  [[ ! -x $resources/../../bin/ld.lld ]] || export QUOIN_STATIC_RUNTIME=1
-}
-
-# What tells one build of a program from another, beside its sources.
-build_facts() {
-  printf '%s ' "${configuration[@]}" "$(readlink -f "$(command -v swift)")" \
-    "$(stat --format='%y %s' "$programs/$1")"
-}
-
-# Whether a program is what a build would make: the file that was built here last, and nothing it is
-# made of has changed since that began. Changed is what ctime says: a source that was put back with
-# its old date has changed too.
-is_built() {
-  local stamp=$programs/.built-$1
-  [[ -x $programs/$1 && -e $stamp && $(<"$stamp") == "$(build_facts "$1")" ]] || return 1
-  [[ -z $(find "$root"/Package.{swift,resolved} "$root"/{Sources,Jepsen-style/Sources} \
-    -cnewer "$stamp" -print -quit) ]]
-}
-
-# Builds those of the named programs that are not as their sources, and nothing that only tests need.
-build_programs() {
-  local product stale=()
-  for product in "$@"; do is_built "$product" || stale+=("$product"); done
-  ((${#stale[@]})) || return 0
-  install_missing
-  require_swift
-  mkdir -p "$root/.build"
-  say "Building ${stale[*]}: some minutes the first time, seconds after a small change"
-  (
-    link_runtime
-    for product in "${stale[@]}"; do
-      touch "$root/.build/began"
-      swift build "${configuration[@]}" --product "$product" >&2
-      build_facts "$product" >"$programs/.built-$product"
-      touch --reference="$root/.build/began" "$programs/.built-$product"
-    done
-  )
-}
-
-# Builds every module, program and test.
-build_everything() {
-  install_missing
-  install_lab
-  require_swift
-  say "Building everything: some minutes the first time"
-  swift build "${configuration[@]}" --build-tests
-  # Beside that bundle they were linked like it; the tests start them as people do.
-  build_programs kvnode kvctl vipguard
-}
-
 # Fetches what looks at the scripts, where it is missing; a failure stops nothing.
 install_linters() {
   local tools=$root/.build/linters
@@ -204,3 +124,6 @@ become_cluster() {
   esac
   exec "$programs/kvctl" cluster "$verb" "$@"
 }
+
+# shellcheck source=scripts/build.sh
+source "$root/scripts/build.sh"

@@ -6,23 +6,13 @@ struct Programs: Sendable {
   let kvnode: String
   let kvctl: String
 
-  /// In the folder that QUOIN_BIN names; else beside the test bundle, where the build puts both.
-  static let found: Programs? = {
-    let folder = getenv("QUOIN_BIN").map { String(cString: $0) } ?? folderOfThisProcess
-    guard let folder else { return nil }
-    let programs = Programs(kvnode: "\(folder)/kvnode", kvctl: "\(folder)/kvctl")
-    let isThere = access(programs.kvnode, X_OK) == 0 && access(programs.kvctl, X_OK) == 0
-    return isThere ? programs : nil
-  }()
+  /// In the directory that QUOIN_BIN names. Unoptimised binaries would miss the tests' timeouts, so
+  /// those beside the test bundle are not taken.
+  static let found: Programs? = getenv("QUOIN_BIN").map {
+    let folder = String(cString: $0)
+    return Programs(kvnode: "\(folder)/kvnode", kvctl: "\(folder)/kvctl")
+  }
 
   static let remedy: Comment =
-    "kvnode and kvctl are not built: build them first, or name their folder in QUOIN_BIN"
-
-  private static var folderOfThisProcess: String? {
-    var buffer = [UInt8](repeating: 0, count: Int(PATH_MAX))
-    let length = readlink("/proc/self/exe", &buffer, buffer.count)
-    guard length > 0 else { return nil }
-    let path = String(decoding: buffer[..<length], as: UTF8.self)
-    return path.lastIndex(of: "/").map { String(path[..<$0]) }
-  }
+    "needs real clusters: run `scripts/test processes`, or set QUOIN_BIN to optimised binaries"
 }

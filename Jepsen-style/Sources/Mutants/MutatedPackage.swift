@@ -87,7 +87,8 @@ public struct MutatedPackage: Sendable {
     let compiler = Process()
     compiler.executableURL = URL(fileURLWithPath: "/usr/bin/env")
     compiler.arguments = [
-      "swift", "build", "-c", "release", "--product", Self.host, "--package-path", folder,
+      "QUOIN_EXECUTABLES=\(Self.host)", "swift", "build", "-c", "release", "-debug-info-format",
+      "none", "--product", Self.host, "--package-path", folder,
     ]
     compiler.standardOutput = output
     compiler.standardError = output
@@ -114,26 +115,10 @@ public struct MutatedPackage: Sendable {
 
     """
 
-  // Behind the product's own manifest: what the host needs of it, and nothing from outside.
+  // Appended to the product's manifest, which QUOIN_EXECUTABLES reduces to what the host needs.
   private static let manifestEnd = """
 
 
-    func named(_ dependency: Target.Dependency) -> String? {
-      switch dependency {
-      case .targetItem(let name, _), .byNameItem(let name, _): name
-      case _: nil
-      }
-    }
-    var needed: [String] = ["\(host)"]
-    var place = 0
-    while place < needed.count {
-      let target = package.targets.first { $0.name == needed[place] }
-      for name in (target?.dependencies ?? []).compactMap(named) where !needed.contains(name) {
-        needed.append(name)
-      }
-      place += 1
-    }
-    package.targets.removeAll { !needed.contains($0.name) }
     package.dependencies = []
     package.products = [.executable(name: "\(host)", targets: ["\(host)"])]
     for target in package.targets where target.type != .system {

@@ -3,9 +3,9 @@ import Testing
 
 @testable import LiveCluster
 
-/// The whole product on a segment of network namespaces. Needs root, ip and nft, and the programs
-/// beside the tests or in QUOIN_BIN. `scripts/failover-soak` is the same for an hour.
-@Suite("A moving address", .serialized, .timeLimit(.minutes(10)))
+/// The whole product on a segment of network namespaces. Needs root, ip and nft.
+/// `scripts/failover-soak` is the same for an hour.
+@Suite("A moving address", .realClusters, .serialized, .timeLimit(.minutes(10)))
 struct FailoverTests {
   @Test(
     "three rounds of each fault: never two holders, nothing left behind, nothing lost",
@@ -60,13 +60,19 @@ struct FailoverTests {
   }
 
   @Test(
-    "a lab that is taken away leaves nothing, also when its namespaces lost their names",
+    "a lab takes service addresses at once, and leaves nothing even if a namespace lost its name",
     .enabled(if: Lab.isPossible, "needs root, ip, nft and setpriv, and no other lab here"))
   func down() async throws {
     try await inFolder { folder, faultlab in
       let up = try ChildProcess(
         [faultlab, "lab", "up", "--data", folder + "/lab"], log: folder + "/log")
       #expect(await up.ended(within: .seconds(60)) == .exit(0), "\(TextFile.read(folder + "/log"))")
+      // Service addresses need level 2, so this fails in a lab that starts at the first level.
+      let kvctl = try Programs.find().path("kvctl")
+      _ = try Command.run([
+        "ip", "netns", "exec", LabPlan.host(1), kvctl, "--endpoints", "10.77.0.11:7379",
+        "address", "add", "10.77.0.200",
+      ])
       let node = LabProcess("kvnode", in: folder + "/lab/h1")
       let pid = try #require(node.pid)
       _ = try Command.run(["ip", "netns", "delete", LabPlan.host(1)])

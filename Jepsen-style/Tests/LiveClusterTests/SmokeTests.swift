@@ -2,8 +2,8 @@ import Testing
 
 @testable import LiveCluster
 
-/// Real processes for some seconds. Needs kvnode and faultlab beside the tests, or in QUOIN_BIN.
-@Suite("A short live run", .serialized, .timeLimit(.minutes(3)))
+/// Real processes for some seconds.
+@Suite("A short live run", .realClusters, .serialized, .timeLimit(.minutes(3)))
 struct SmokeTests {
   @Test("on loopback: nothing lost, every fault took effect, and the folder is complete")
   func proxy() async throws {
