@@ -9,11 +9,14 @@ final class StorePort: EtcdPort {
   private var watches: [StoreWatch] = []
   var leader: NodeID? = NodeID(1)
 
-  init() {
+  /// Runs before each request of the API: the place for what other clients do meanwhile.
+  var beforeRequest: (ClientRequest) -> Void = { _ in }
+
+  init(level: Level = .newest) {
     _ = store.apply(
       Entry(
         position: LogPosition(term: Term(1), index: LogIndex(1)), logTime: .zero,
-        payload: .level(.newest)))
+        payload: .level(level)))
   }
 
   let cluster: ClusterID? = ClusterID(7, epoch: 1)
@@ -35,9 +38,15 @@ final class StorePort: EtcdPort {
   }
 
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
+    beforeRequest(call.request)
     let body = perform(call.request)
     receiver.deliver(ClientReply(stamp: stamp, body: body), tag: tag)
     for watch in watches { watch.look() }
+  }
+
+  /// A write of another client.
+  func apply(_ operation: Command.Operation) {
+    _ = perform(.write(Command(operation).encoded()[...]))
   }
 
   private func perform(_ request: ClientRequest) -> ClientReply.Body {

@@ -6,6 +6,25 @@ enum Limits {
   static let requestBytes = 1536 << 10
   /// Comparisons, and steps of a branch; a nested transaction has what the outer one leaves.
   static let transactionSteps = 128
+  /// Comparisons and steps at all levels together: what a log entry can hold.
+  static let commandSteps = 1024
+  /// A request together with the values that `ignore_value` keeps: as large as a body of /v1.
+  static let resolvedRequestBytes = 4 << 20
+  /// A kept value up to this size is guarded by its content, so that clients that keep the same
+  /// value do not conflict. A longer one would double the log entry, and is guarded by revision.
+  static let comparedValueBytes = 16 << 10
+  /// Attempts of a transaction whose guards fail. Each conflict means that another client's write
+  /// succeeded, so this many competing clients all get through.
+  static let writeAttempts = 32
+  /// Attempts of a read of the latest revision that a compaction overtakes between two pages.
+  static let readAttempts = 3
+  /// Longest response to a range: what gRPC clients can receive, less room for the header.
+  static let responseBytes = Int(Int32.max) - 1024
+  /// What one transaction may read beside the store's result. Its ranges may overlap, so the size
+  /// of the store is no bound. Enough for `transactionSteps` values of the largest size.
+  static let transactionResponseBytes = 256 << 20
+  /// Bytes of a key in a response beside name and value, at most: four numbers, lengths and tags.
+  static let itemOverhead = 64
   /// Transactions inside one another: what the log's form takes, less one in which the others stand
   /// when a put keeps a value.
   static let nesting = 7

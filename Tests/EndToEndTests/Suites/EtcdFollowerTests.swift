@@ -23,5 +23,28 @@ extension EndToEnd {
         }
       }
     }
+
+    @Test("a transaction returns ranges beyond one page, each as its operation saw it")
+    func largeTransaction() async throws {
+      try await Cluster.use { cluster in
+        let follower = try await cluster.leader() % 3 + 1
+        let connection = try RawConnection(cluster.endpoint(follower), patience: 60)
+        for key in 0..<6 {
+          let value = String(repeating: "x", count: 900_000)
+          #expect(try connection.exchange(.put("p/\(key)", value))?.status == 200)
+        }
+        // The newest key under p/, before and after p/5 is deleted.
+        let last =
+          #"{"request_range":{"key":"cC8=","range_end":"cDA=","sort_target":"MOD","#
+          + #""sort_order":"DESCEND","limit":1}}"#
+        let body = #"{"success":[\#(last),{"request_delete_range":{"key":"cC81"}},\#(last)]}"#
+        try connection.send(
+          "POST /v3/kv/txn HTTP/1.1\r\nHost: localhost\r\n"
+            + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
+        let words = try #require(try connection.reply()).text.utf8.split(separator: 0x22)
+        let keys = words.filter { $0.starts(with: "cC8".utf8) }
+        #expect(keys.map { String(decoding: $0, as: UTF8.self) } == ["cC81", "cC80"])
+      }
+    }
   }
 }

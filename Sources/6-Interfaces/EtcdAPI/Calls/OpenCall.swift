@@ -53,6 +53,8 @@ final class UnaryCall: OpenCall {
       return finish(.failure(Status(.internalError, "the message is missing")))
     }
     self.message = []
+    var questions = questions
+    questions.call = self
     do throws(Status) {
       try method(questions, message) { self.finish($0) }
     } catch {
@@ -61,6 +63,8 @@ final class UnaryCall: OpenCall {
   }
 
   func stop() { output = nil }
+
+  var isOver: Bool { output == nil }
 
   private func finish(_ result: Result<[UInt8], Status>) {
     guard let output else { return }

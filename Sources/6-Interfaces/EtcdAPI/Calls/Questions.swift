@@ -6,9 +6,14 @@ internal import RaftTypes
 /// What one call asks the node, and how long it waits for the answers.
 struct Questions {
   let desk: Desk
-  let patience: UInt32
+  var patience: UInt32
   /// Nil: nobody needs to say who he is.
   let caller: Caller?
+  /// The unary call that these requests serve; a stream tracks its own end.
+  var call: UnaryCall?
+
+  /// Whether the client has left. Whoever sends one request after another must stop then.
+  var isCancelled: Bool { call?.isOver ?? false }
 
   var port: any EtcdPort { desk.port }
 
@@ -24,10 +29,11 @@ struct Questions {
   /// with a watch or a serializable read there.
   /// - Parameter then: hears of it, or why it was not done.
   func write(
-    _ command: Command, _ then: @escaping (Result<(CommandResult, Header), Status>) -> Void
+    _ command: Command, byteLimit: Int = Limits.requestBytes,
+    _ then: @escaping (Result<(CommandResult, Header), Status>) -> Void
   ) {
     let bytes = command.encoded()[...]
-    guard bytes.count <= Limits.requestBytes else { return then(.failure(.tooLarge)) }
+    guard bytes.count <= byteLimit else { return then(.failure(.tooLarge)) }
     ask(.write(bytes)) { reply in
       switch reply.body {
       case .written(let result):
@@ -59,9 +65,7 @@ struct Questions {
 extension ClientReply.Body {
   /// Of an answer that is not what was asked for.
   var failure: Status {
-    guard case .failed(let error) = self else {
-      return Status(.internalError, "a node of another version answered something else")
-    }
+    guard case .failed(let error) = self else { return .unexpectedResponse }
     return Status(error)
   }
 }
@@ -71,6 +75,8 @@ final class Desk: ReplyReceiver {
   let port: any EtcdPort
   let loop: any EventLoop
   let door: Door
+  /// See `Limits.transactionResponseBytes`; tests choose less.
+  var transactionResponseBytes = Limits.transactionResponseBytes
   private var waiting: [UInt64: (ClientReply) -> Void] = [:]
   private var lastTag: UInt64 = 0
 

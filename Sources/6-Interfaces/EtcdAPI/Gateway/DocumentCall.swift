@@ -135,6 +135,7 @@ extension Status {
     case .invalidArgument, .failedPrecondition, .outOfRange: 400
     case .deadlineExceeded: 504
     case .notFound: 404
+    case .aborted: 409
     case .permissionDenied: 403
     case .unauthenticated: 401
     case .resourceExhausted: 429

@@ -6,7 +6,16 @@ enum KeyValueService {
   static func range(
     _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    try RangeReading(try RangeRequest(message), questions, answer).begin()
+    let job = RangeReader.Job(request: try RangeRequest(message))
+    try RangeReader(job, questions, byteLimit: Limits.responseBytes) { result in
+      answer(
+        result.map { range, header in
+          var writer = FieldWriter(capacity: 64 + range.items.responseBytes)
+          writer.write(header)
+          writer.write(range)
+          return writer.bytes
+        })
+    }.start()
   }
 
   static func put(
@@ -14,18 +23,11 @@ enum KeyValueService {
   ) throws(Status) {
     let request = try PutRequest(message)
     guard !request.keepsValue, !request.keepsLease else {
-      return try KeepingPut(request, questions, answer).begin()
+      return try transaction(of: .put(request), questions, answer).start()
     }
     questions.write(Command(.put(try request.put()))) { result in
-      answer(result.map { result, header in Self.answer(header, result) })
+      answer(result.map { result, header in response(header, result.outcome) })
     }
-  }
-
-  static func answer(_ header: Header, _ result: CommandResult) -> [UInt8] {
-    var writer = FieldWriter()
-    writer.write(header)
-    if case .put(let previous?) = result.outcome { writer.write(2, previous) }
-    return writer.bytes
   }
 
   static func deleteRange(
@@ -33,15 +35,38 @@ enum KeyValueService {
   ) throws(Status) {
     let request = try DeleteRangeRequest(message)
     questions.write(Command(.delete(try request.delete()))) { result in
+      if case .failure(.previousTooLarge) = result {
+        return transaction(of: .delete(request), questions, answer).startWithoutPrevious()
+      }
+      answer(result.map { result, header in response(header, result.outcome) })
+    }
+  }
+
+  /// A `PutResponse` or a `DeleteRangeResponse`.
+  private static func response(_ header: Header, _ outcome: CommandResult.Outcome) -> [UInt8] {
+    var writer = FieldWriter()
+    writer.write(header)
+    if case .put(let previous?) = outcome { writer.write(2, previous) }
+    if case .deleted(let count, let previous) = outcome {
+      writer.write(2, count)
+      for item in previous { writer.write(3, item) }
+    }
+    return writer.bytes
+  }
+
+  /// Runs a put or a delete that needs more than one request to the store.
+  private static func transaction(
+    of step: TxnRequest.Step, _ questions: Questions, _ answer: @escaping UnaryCall.Answer
+  ) -> TransactionCall {
+    TransactionCall(TxnRequest(step), questions) { result in
       answer(
-        result.map { result, header in
-          var writer = FieldWriter()
-          writer.write(header)
-          if case .deleted(let count, let previous) = result.outcome {
-            writer.write(2, count)
-            for item in previous { writer.write(3, item) }
+        result.flatMap { outcome, _, header -> Result<[UInt8], Status> in
+          switch outcome.steps.first {
+          case .put(let previous)?: .success(response(header, .put(previous: previous)))
+          case .deleted(let count, let previous)?:
+            .success(response(header, .deleted(count: count, previous: previous)))
+          case .range?, .transaction?, nil: .failure(.unexpectedResponse)
           }
-          return writer.bytes
         })
     }
   }
@@ -49,29 +74,16 @@ enum KeyValueService {
   static func transaction(
     _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    let request = try TxnRequest(message)
-    let transaction = try request.transaction(steps: Limits.transactionSteps)
-    let kept = request.keptKeys
-    guard kept.isEmpty else {
-      return KeepingTransaction(request, kept, questions, answer).begin()
-    }
-    questions.write(Command(.transaction(transaction))) { result in
+    try TransactionCall(try TxnRequest(message), questions) { result in
       answer(
-        result.map { result, header in
-          guard case .transaction(let outcome) = result.outcome else { return [] }
-          return Self.answer(header, result.revision, outcome, of: request)
+        result.map { outcome, revision, header in
+          var writer = FieldWriter()
+          writer.write(header)
+          var rendering = TransactionRendering(revision, outcome)
+          rendering.write(outcome, to: &writer)
+          return writer.bytes
         })
-    }
-  }
-
-  static func answer(
-    _ header: Header, _ revision: Revision, _ outcome: TransactionResult, of request: TxnRequest
-  ) -> [UInt8] {
-    var writer = FieldWriter()
-    writer.write(header)
-    var rendering = TransactionRendering(revision, outcome)
-    rendering.write(outcome, of: request, to: &writer)
-    return writer.bytes
+    }.start()
   }
 
   static func compact(

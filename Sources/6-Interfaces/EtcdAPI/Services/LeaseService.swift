@@ -35,7 +35,9 @@ enum LeaseService {
       case .failure(.leaseExists) where id == 0: Self.grant(questions, 0, seconds: seconds, then)
       case .failure(let status): then(.failure(status))
       case .success((let result, let header)):
-        guard case .lease(let lease) = result.outcome else { return }
+        guard case .lease(let lease) = result.outcome else {
+          return then(.failure(.unexpectedResponse))
+        }
         then(.success((lease, header)))
       }
     }
@@ -66,6 +68,7 @@ enum LeaseService {
     _ questions: Questions, _ request: LeaseRequest, _ before: [Bytes],
     _ answer: @escaping UnaryCall.Answer
   ) {
+    guard !questions.isCancelled else { return }
     let question = Examination.lease(request.lease, keysAfter: before.last ?? [])
     questions.ask(.examine(question, .linearizable)) { reply in
       var writer = FieldWriter()
@@ -98,6 +101,7 @@ enum LeaseService {
     _ questions: Questions, after last: LeaseID?, _ before: [LeaseID],
     _ answer: @escaping UnaryCall.Answer
   ) {
+    guard !questions.isCancelled else { return }
     questions.ask(.examine(.leases(after: last), .linearizable)) { reply in
       guard case .found(.leases(let page, let more)) = reply.body else {
         return answer(.failure(reply.body.failure))

@@ -37,6 +37,13 @@ extension FieldWriter {
     }
   }
 
+  /// The fields of a `RangeResponse` after its header.
+  mutating func write(_ range: RangeResult) {
+    for item in range.items { write(2, item) }
+    write(3, range.more)
+    write(4, range.count)
+  }
+
   mutating func write(_ field: Int, _ event: KeyEvent, at revision: Revision) {
     write(field) { writer in
       switch event.kind {

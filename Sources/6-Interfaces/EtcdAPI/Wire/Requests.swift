@@ -2,7 +2,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 
 /// Which keys a client means.
-struct KeySpan {
+struct KeySpan: Hashable {
   var key: Bytes = []
   var end: Bytes = []
 
@@ -140,6 +140,9 @@ struct TxnRequest: RequestMessage {
   private var depth = 1
 
   init() {}
+
+  /// A transaction of one operation.
+  init(_ step: Step) { success = [step] }
 
   private init(_ message: Bytes, depth: Int) throws(Status) {
     guard depth <= Limits.nesting else { throw .tooManySteps }

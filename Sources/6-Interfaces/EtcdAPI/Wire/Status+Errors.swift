@@ -38,6 +38,40 @@ extension Status {
   static let wrongPassword = etcd(
     .invalidArgument, "authentication failed, invalid user ID or password")
 
+  static let unexpectedResponse = Status(
+    .internalError, "a node of another version answered something else")
+  static let previousTooLarge = Status(
+    .invalidArgument, "the previous values are too large for a response; omit prev_kv")
+  static let keptValuesTooLarge = Status(
+    .invalidArgument,
+    "the request and the values that ignore_value keeps exceed \(Limits.resolvedRequestBytes) "
+      + "bytes; nothing was written; split the transaction")
+  static let tooManyConflicts = Status(
+    .aborted,
+    "other clients changed a key that ignore_value, ignore_lease or a lease comparison depends on "
+      + "during each of \(Limits.writeAttempts) attempts; nothing was written; try again")
+  static let compactedWhileReading = Status(
+    .aborted,
+    "history was compacted during each of \(Limits.readAttempts) attempts to read the range; "
+      + "read it in pages with a limit, or keep more history")
+
+  static func responseTooLarge(_ limit: Int) -> Status {
+    Status(
+      .invalidArgument,
+      "the response would exceed \(limit) bytes; use smaller ranges, a limit or keys_only")
+  }
+
+  /// The write stands, so the code must be none that clients retry or read as a rejection.
+  static func applied(at revision: Revision, succeeded: Bool, but cause: Status) -> Status {
+    Status(
+      .unknown,
+      "the request was applied at revision \(revision.number) (succeeded: \(succeeded)) and must "
+        + "not be repeated, but the keys for its response could not be read: \(cause.summary)")
+  }
+
+  /// The message without etcd's prefix: some clients search a whole error for etcd's texts.
+  private var summary: Substring { message.trimmingPrefix("etcdserver: ") }
+
   /// What the node refused or could not do. What may have happened all the same is "unavailable",
   /// which promises nothing.
   init(_ error: ClientError) {
@@ -70,8 +104,9 @@ extension Status {
   init(_ refusal: StoreRefusal) {
     switch refusal {
     case .duplicateKey: self = .duplicateKey
+    case .answerTooLong: self = .previousTooLarge
     case .compacted, .futureRevision, .sessionExpired, .staleSequence, .answerForgotten,
-      .tooManySessions, .answerTooLong, .leaseNotFound, .lockLost, .leaseExists, .tooManyLeases,
+      .tooManySessions, .leaseNotFound, .lockLost, .leaseExists, .tooManyLeases,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
       .serviceNotFound, .tooManyServices, .notSignedIn, .signInAgain, .forbidden, .comparesTooMuch:
       self.init(ClientError(refusal))

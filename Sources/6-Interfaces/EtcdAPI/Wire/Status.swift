@@ -11,6 +11,7 @@ struct Status: Error, Hashable {
     case permissionDenied = 7
     case resourceExhausted = 8
     case failedPrecondition = 9
+    case aborted = 10
     case outOfRange = 11
     case unimplemented = 12
     case internalError = 13

@@ -1,0 +1,23 @@
+internal import ClientProtocol
+
+extension RangeRequest {
+  enum Target: Int { case key, version, create, mod, value }
+
+  /// Whether the store's own order and limit produce the result, with nothing to filter or sort.
+  var isPlain: Bool { isInKeyOrder && modRevisions.isOpen && createRevisions.isOpen }
+
+  var isInKeyOrder: Bool { target == Target.key.rawValue }
+  var isDescending: Bool { order == 2 }
+
+  /// The query for the first page.
+  func query() throws(Status) -> RangeQuery {
+    let range = try span.range()
+    guard Target(rawValue: target) != nil, 0...2 ~= order else { throw .badSort }
+    let needsValues = !keysOnly || target == Target.value.rawValue
+    return RangeQuery(
+      range: range, revision: revision > 0 ? Revision(UInt64(revision)) : nil,
+      order: isInKeyOrder && isDescending ? .descending : .ascending,
+      content: countOnly ? .countOnly : needsValues ? .keysAndValues : .keysOnly,
+      limit: isPlain && limit > 0 ? UInt32(clamping: limit) : nil)
+  }
+}

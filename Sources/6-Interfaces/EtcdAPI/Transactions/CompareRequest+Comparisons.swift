@@ -1,0 +1,58 @@
+internal import ClientProtocol
+
+// etcd compares signed numbers, the store unsigned ones.
+extension CompareRequest {
+  private static let relations: [Comparison.Relation] = [.equal, .greater, .less, .notEqual]
+
+  /// Appends comparisons of the store that all hold exactly when this one does.
+  /// - Returns: false if there are none such; use `holds(forLease:)` on the keys instead.
+  func append(to comparisons: inout [Comparison]) throws(Status) -> Bool {
+    guard 0...4 ~= target else { throw Status(.invalidArgument, "unknown target of a comparison") }
+    guard Self.relations.indices.contains(relation) else {
+      throw Status(.invalidArgument, "unknown result of a comparison")
+    }
+    let (range, relation) = (try span.range(), Self.relations[relation])
+    func add(_ relation: Comparison.Relation, _ target: Comparison.Target) {
+      comparisons.append(Comparison(range: range, relation: relation, target: target))
+    }
+    let operand = operand
+    let bits = UInt64(bitPattern: operand)
+    switch (target, relation) {
+    // Versions and revisions are never negative.
+    case (0...2, _) where operand < 0:
+      comparisons.append(.constant(relation == .greater || relation == .notEqual, on: range))
+    case (0, _): add(relation, .version(bits))
+    case (1, _): add(relation, .createRevision(Revision(bits)))
+    case (2, _): add(relation, .modRevision(Revision(bits)))
+    case (3, _): add(relation, .value(value))
+    case (_, .equal), (_, .notEqual): add(relation, .lease(bits))
+    // A client may choose a negative lease ID, which the store sorts above all others. The IDs that
+    // match form one unsigned interval only if they all have the same sign.
+    case (_, .greater):
+      guard operand >= -1 else { return false }
+      add(.less, .lease(UInt64(bitPattern: .min)))
+      if operand >= 0 { add(.greater, .lease(bits)) }
+    case (_, .less):
+      guard operand <= 0 else { return false }
+      add(.greater, .lease(UInt64(Int64.max)))
+      if operand < 0 { add(.less, .lease(bits)) }
+    }
+    return true
+  }
+
+  /// Evaluates a `LESS` or `GREATER` comparison of a lease.
+  func holds(forLease lease: LeaseID?) -> Bool {
+    let id = Int64(bitPattern: lease?.number ?? 0)
+    return Self.relations[relation] == .less ? id < operand : id > operand
+  }
+
+  /// The number that belongs to the target; 0 if the client sent none.
+  private var operand: Int64 { numbers[target + 4] ?? 0 }
+}
+
+extension Comparison {
+  /// Holds always or never, without a scan. It names `range` so that permissions are checked.
+  static func constant(_ holds: Bool, on range: KeyRange) -> Comparison {
+    Comparison(range: range, relation: .less, target: .modRevision(Revision(holds ? .max : 0)))
+  }
+}

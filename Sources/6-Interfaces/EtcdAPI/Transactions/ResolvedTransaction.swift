@@ -1,0 +1,156 @@
+internal import BinaryCodec
+internal import ClientProtocol
+
+/// An etcd transaction in the store's terms.
+///
+/// What the store cannot evaluate is replaced by what a read found: the value or lease that a put
+/// keeps (`ignore_value`, `ignore_lease`), and the result of a lease comparison that has no
+/// unsigned form. The transaction is then nested in one that checks that those reads still hold.
+struct ResolvedTransaction {
+  private(set) var transaction = Transaction(compare: [], success: [], failure: [])
+  /// The reads that were needed and not given. Unless it is empty, `transaction` is only good for
+  /// measuring the request.
+  private(set) var missingReads: [RangeRequest] = []
+  /// Whether a put keeps something of a key that does not exist. If its branch is taken, the store
+  /// rejects the whole transaction as `compacted`.
+  private(set) var hasMissingKey = false
+  private var guards: [Comparison] = []
+  /// Comparisons and operations, at all levels together.
+  private var size = 0
+  private let found: [KeySpan: RangeResult]
+  private let omitsPrevious: Bool
+
+  /// - Parameters:
+  ///   - found: the results of the `missingReads` of an earlier translation.
+  ///   - omitsPrevious: ignore `prev_kv`.
+  init(
+    _ request: TxnRequest, found: [KeySpan: RangeResult] = [:], omitsPrevious: Bool = false
+  ) throws(Status) {
+    self.found = found
+    self.omitsPrevious = omitsPrevious
+    transaction = try translate(request, most: Limits.transactionSteps)
+    guard isGuarded else { return }
+    try count(guards.count + 1)
+    transaction = Transaction(compare: guards, success: [.transaction(transaction)], failure: [])
+  }
+
+  var isGuarded: Bool { !guards.isEmpty }
+
+  /// The result of the client's transaction; nil if a key changed after it was read, in which case
+  /// nothing was applied.
+  func unwrap(_ result: TransactionResult) -> TransactionResult? {
+    guard isGuarded else { return result }
+    guard case .transaction(let nested)? = result.steps.first else { return nil }
+    return nested
+  }
+
+  /// - Parameter most: how long each list may be.
+  private mutating func translate(_ request: TxnRequest, most: Int) throws(Status) -> Transaction {
+    let longest = max(request.compare.count, request.success.count, request.failure.count)
+    guard longest <= most else { throw .tooManySteps }
+    var result = Transaction(compare: [], success: [], failure: [])
+    for comparison in request.compare { try translate(comparison, into: &result.compare) }
+    try count(result.compare.count + request.success.count + request.failure.count)
+    for step in request.success { result.success.append(try translate(step, most: most - longest)) }
+    for step in request.failure { result.failure.append(try translate(step, most: most - longest)) }
+    return result
+  }
+
+  private mutating func count(_ added: Int) throws(Status) {
+    size += added
+    guard size <= Limits.commandSteps else { throw .tooManySteps }
+  }
+
+  private mutating func translate(
+    _ step: TxnRequest.Step, most: Int
+  ) throws(Status) -> Transaction.Step {
+    switch step {
+    case .none: throw .noSuchKey
+    case .range(let range): return .range(try range.query())
+    case .put(let request):
+      var put = try request.put()
+      if omitsPrevious { put.wantsPrevious = false }
+      return request.keepsValue || request.keepsLease ? resolve(put, request) : .put(put)
+    case .delete(let request):
+      var delete = try request.delete()
+      if omitsPrevious { delete.wantsPrevious = false }
+      return .delete(delete)
+    case .transaction(let nested): return .transaction(try translate(nested, most: most))
+    }
+  }
+
+  // MARK: What needs a read
+
+  private mutating func read(_ span: KeySpan, needsValue: Bool) -> RangeResult? {
+    if let result = found[span] { return result }
+    if let known = missingReads.firstIndex(where: { $0.span == span }) {
+      if needsValue { missingReads[known].keysOnly = false }
+    } else {
+      missingReads.append(RangeRequest(span: span, keysOnly: !needsValue))
+    }
+    return nil
+  }
+
+  /// Guards only what is kept, so that other writes to the key cause no retry.
+  private mutating func resolve(_ given: Put, _ request: PutRequest) -> Transaction.Step {
+    var put = given
+    let key = KeyRange.key(put.key)
+    guard let read = read(KeySpan(key: put.key), needsValue: request.keepsValue) else {
+      return .put(put)
+    }
+    guard let item = read.items.first else {
+      hasMissingKey = true
+      guards.append(.isEmpty(key))
+      // The store has no operation that only fails, but no read at revision 0 succeeds.
+      return .range(RangeQuery(range: key, revision: Revision(0)))
+    }
+    if request.keepsLease {
+      put.lease = item.lease
+      guardLease(of: item)
+    }
+    if request.keepsValue {
+      put.value = item.value
+      let isShort = item.value.count <= Limits.comparedValueBytes
+      let target: Comparison.Target = isShort ? .value(item.value) : .modRevision(item.modRevision)
+      guards.append(Comparison(range: key, relation: .equal, target: target))
+    }
+    return .put(put)
+  }
+
+  private mutating func translate(
+    _ request: CompareRequest, into comparisons: inout [Comparison]
+  ) throws(Status) {
+    guard try !request.append(to: &comparisons) else { return }
+    let range = try request.span.range()
+    guard let read = read(request.span, needsValue: false) else { return }
+    let counterexample = read.items.first { !request.holds(forLease: $0.lease) }
+    if read.items.isEmpty {
+      guards.append(.isEmpty(range))
+    } else if let item = counterexample ?? (range.end == .single ? read.items.first : nil) {
+      guardLease(of: item)
+    } else {
+      let next = read.readRevision.next
+      guards.append(Comparison(range: range, relation: .less, target: .modRevision(next)))
+      guards.append(.isNotEmpty(range))
+    }
+    let holds = read.items.isEmpty ? request.holds(forLease: nil) : counterexample == nil
+    comparisons.append(.constant(holds, on: range))
+  }
+
+  private mutating func guardLease(of item: KeyValue) {
+    let key = KeyRange.key(item.key)
+    guards.append(Comparison(range: key, relation: .equal, target: .lease(item.lease?.number ?? 0)))
+    // A missing key compares like one without a lease.
+    if item.lease == nil { guards.append(.isNotEmpty(key)) }
+  }
+}
+
+extension Comparison {
+  fileprivate static func isEmpty(_ range: KeyRange) -> Comparison {
+    Comparison(range: range, relation: .equal, target: .version(0))
+  }
+
+  fileprivate static func isNotEmpty(_ range: KeyRange) -> Comparison {
+    Comparison(range: range, relation: .greater, target: .version(0))
+  }
+}

@@ -1,0 +1,140 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import NIOCore
+
+/// Runs one etcd transaction: reads what it depends on, applies it, and completes its result.
+///
+/// It is submitted again only while nothing was applied, a bounded number of times, and not after
+/// the deadline or after the client has cancelled the call.
+final class TransactionCall {
+  typealias Completion = (Result<(TransactionResult, Revision, Header), Status>) -> Void
+
+  private let request: TxnRequest
+  private let questions: Questions
+  private let completion: Completion
+  private let deadline: NIODeadline
+  /// The reads that each attempt begins with.
+  private var dependencies: [RangeRequest] = []
+  private var conflicts = 0
+  private var compactions = 0
+  /// Whether previous values are read from history, because the store's result cannot hold them.
+  private var omitsPrevious = false
+
+  init(_ request: TxnRequest, _ questions: Questions, _ completion: @escaping Completion) {
+    self.request = request
+    self.questions = questions
+    self.completion = completion
+    deadline = questions.desk.loop.now + .milliseconds(Int64(questions.patience))
+  }
+
+  /// - Throws: if the request is invalid.
+  func start() throws(Status) {
+    let resolved = try ResolvedTransaction(request)
+    dependencies = resolved.missingReads
+    guard !dependencies.isEmpty else { return submit(resolved, questions) }
+    guard Command(.transaction(resolved.transaction)).encoded().count <= Limits.requestBytes else {
+      throw .tooLarge
+    }
+    attempt()
+  }
+
+  /// Continues after the store has rejected the request for the size of its previous values.
+  func startWithoutPrevious() {
+    omitsPrevious = true
+    // A trial read: if the response has no room for them either, nothing may be deleted.
+    read(request.previousSpans.map { RangeRequest(span: $0) }) { _, _ in self.attempt() }
+  }
+
+  private func attempt() {
+    read(dependencies) { results, questions in
+      let found = Dictionary(zip(self.dependencies.map(\.span), results)) { $1 }
+      do throws(Status) {
+        self.submit(
+          try ResolvedTransaction(self.request, found: found, omitsPrevious: self.omitsPrevious),
+          questions)
+      } catch {
+        self.completion(.failure(error))
+      }
+    }
+  }
+
+  private func read(
+    _ requests: [RangeRequest], then: @escaping ([RangeResult], Questions) -> Void
+  ) {
+    guard let questions = inTime() else { return }
+    var requests = requests
+    // The first read brings this node up to date for the others.
+    for index in requests.indices.dropFirst() { requests[index].isSerializable = true }
+    RangeReader.read(requests.map { RangeReader.Job(request: $0) }[...], questions) { result in
+      switch result {
+      case .failure(let status): self.completion(.failure(status))
+      case .success(let results): if let questions = self.inTime() { then(results, questions) }
+      }
+    }
+  }
+
+  /// The means to send a request in the time that is left; nil if the call is over.
+  private func inTime() -> Questions? {
+    guard !questions.isCancelled else { return nil }
+    let left = (deadline - questions.desk.loop.now).nanoseconds
+    guard left > 0 else {
+      completion(.failure(.timedOut))
+      return nil
+    }
+    var questions = questions
+    questions.patience = UInt32(clamping: (left + 999_999) / 1_000_000)
+    return questions
+  }
+
+  private func submit(_ resolved: ResolvedTransaction, _ questions: Questions) {
+    let command = Command(.transaction(resolved.transaction))
+    let limit = resolved.isGuarded ? Limits.resolvedRequestBytes : Limits.requestBytes
+    questions.write(command, byteLimit: limit) { result in
+      switch result {
+      case .failure(.previousTooLarge) where !self.omitsPrevious: self.startWithoutPrevious()
+      case .failure(.tooLarge) where resolved.isGuarded && command.encodedSize > limit:
+        self.completion(.failure(.keptValuesTooLarge))
+      case .failure(.compacted) where resolved.hasMissingKey: self.completion(.failure(.noSuchKey))
+      case .failure(let status): self.completion(.failure(status))
+      case .success((let result, let header)):
+        guard case .transaction(let outcome) = result.outcome else {
+          return self.completion(.failure(.unexpectedResponse))
+        }
+        guard let outcome = resolved.unwrap(outcome) else { return self.retryAfterConflict() }
+        self.complete(outcome, at: result.revision, header)
+      }
+    }
+  }
+
+  private func retryAfterConflict() {
+    conflicts += 1
+    guard conflicts < Limits.writeAttempts else { return completion(.failure(.tooManyConflicts)) }
+    attempt()
+  }
+
+  private func complete(_ outcome: TransactionResult, at revision: Revision, _ header: Header) {
+    guard omitsPrevious || !TransactionCompletion.isComplete(outcome, of: request) else {
+      return completion(.success((outcome, revision, header)))
+    }
+    let plan = TransactionCompletion(request, outcome, at: revision, lacksPrevious: omitsPrevious)
+    RangeReader.read(plan.jobs[...], questions) { result in
+      switch result {
+      case .success(let read):
+        self.completion(.success((plan.result(with: read), revision, header)))
+      case .failure(let status) where outcome.wrote:
+        self.completion(.failure(.applied(at: revision, succeeded: outcome.succeeded, but: status)))
+      case .failure(.compacted): self.retryAfterCompaction()
+      case .failure(let status): self.completion(.failure(status))
+      }
+    }
+  }
+
+  /// If the client named the revision that was compacted, the store rejects the next attempt.
+  private func retryAfterCompaction() {
+    compactions += 1
+    guard compactions < Limits.readAttempts else {
+      return completion(.failure(.compactedWhileReading))
+    }
+    attempt()
+  }
+}

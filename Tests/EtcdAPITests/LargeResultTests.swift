@@ -1,0 +1,106 @@
+import BinaryCodec
+import ClientProtocol
+import KeyValueStore
+import RaftTypes
+import Testing
+
+@testable import EtcdAPI
+
+@Suite("Results that exceed the store's page")
+struct LargeResultTests {
+  private let client = KVClient()
+  private let all = TxnRequest.Step.range(RangeRequest(span: span("k", "l")))
+  private let marker = TxnRequest.Step.put(PutRequest(key: bytes("z")))
+
+  /// Six keys of 900 KB, at revisions 2 to 7.
+  init() {
+    for index in 0..<6 {
+      client.port.apply(.put(Put(key: bytes("k\(index)"), value: value("v", size: 900_000))))
+    }
+  }
+
+  private func itemCount(_ response: String) -> Int { response.ranges(of: "/900000").count }
+
+  /// Another client writes and compacts before each of the first reads that name a revision.
+  private func compactBeforePages(times: Int) {
+    var left = times
+    client.port.beforeRequest = { [unowned port = client.port] request in
+      guard case .read(let query, _) = request, query.revision != nil, left > 0 else { return }
+      left -= 1
+      port.apply(.put(Put(key: bytes("other"), value: [])))
+      port.apply(.compact(port.store.revision))
+    }
+  }
+
+  @Test("every get of a transaction finds its key")
+  func gets() throws {
+    let response = try client.run((0..<6).map { .range(RangeRequest(span: span("k\($0)"))) })
+    #expect(itemCount(response) == 6)
+  }
+
+  @Test("a transaction's ranges show its own revision, whatever is written before they are read")
+  func isolation() throws {
+    client.port.beforeRequest = { [unowned port = client.port] request in
+      if case .read = request { port.apply(.delete(Delete(range: .all))) }
+    }
+    #expect(itemCount(try client.run([all, marker, all])) == 12)
+  }
+
+  @Test("a range delete returns all previous values")
+  func previous() throws {
+    let response = try client.run(
+      .delete(DeleteRangeRequest(span: span("k", "l"), wantsPrevious: true)))
+    #expect(response.hasPrefix("delete@8 6 ") && itemCount(response) == 6)
+  }
+
+  @Test(
+    "a read that a compaction overtakes starts again, but not for ever", arguments: [true, false])
+  func compactedRead(inTransaction: Bool) throws {
+    let request = inTransaction ? .transaction([all]) : all
+    compactBeforePages(times: 2)
+    #expect(itemCount(try client.run(request)) == 6)
+    compactBeforePages(times: 10)
+    #expect(try client.run(request).hasPrefix("error aborted: history was compacted"))
+  }
+
+  @Test("a write whose ranges cannot be read any more is reported as applied, and not repeated")
+  func compactedWrite() throws {
+    compactBeforePages(times: 1)
+    #expect(
+      try client.run([marker, all])
+        .hasPrefix("error unknown: the request was applied at revision 8 (succeeded: true)"))
+    #expect(try client.port.store.read([bytes("z")]).items.map(\.version) == [1])
+  }
+
+  @Test("no further page is read after the client has left", arguments: [true, false])
+  func cancelled(inTransaction: Bool) throws {
+    var reads = 0
+    client.port.beforeRequest = { [unowned client] request in
+      guard case .read = request else { return }
+      reads += 1
+      client.cancel()
+    }
+    try client.run(inTransaction ? .transaction([all]) : all)
+    #expect(reads == 1)
+  }
+
+  @Test("the ranges of a transaction share a limit, which a sorted range with a limit stays within")
+  func responseLimit() throws {
+    client.server.desk.transactionResponseBytes = 8 << 20
+    #expect(
+      try client.run([all, all])
+        .hasPrefix("error invalidArgument: the response would exceed 8388608 bytes"))
+    #expect(try client.run([all, all, marker]).contains("was applied at revision 8"))
+    client.server.desk.transactionResponseBytes = 1 << 20
+    let newest = RangeRequest(span: span("k", "l"), limit: 1, order: 2, target: 3)
+    #expect(try client.run([.range(newest)]).contains("[\"k5=v"))
+  }
+
+  @Test("nothing is deleted when the previous values exceed that limit")
+  func previousLimit() throws {
+    client.server.desk.transactionResponseBytes = 5 << 20
+    let delete = DeleteRangeRequest(span: span("k", "l"), wantsPrevious: true)
+    #expect(try client.run(.delete(delete)).hasPrefix("error invalidArgument: the response would"))
+    #expect(client.port.store.revision == Revision(7))
+  }
+}
