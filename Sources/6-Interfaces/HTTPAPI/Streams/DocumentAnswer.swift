@@ -44,6 +44,8 @@ final class DocumentAnswer: AnswerSource {
   private let server: HTTPServer
   private var source: (any DocumentSource)?
   private var hasBegun = false
+  /// The part of a long document that is still to send.
+  private var rest: Bytes = []
 
   init(_ request: Request, on server: HTTPServer) {
     self.request = request
@@ -53,6 +55,7 @@ final class DocumentAnswer: AnswerSource {
   var endsWithInput: Bool { source?.goesOn ?? false }
 
   func next(for connection: any PieceTaker) {
+    guard rest.isEmpty else { return connection.take(.more(chunk(of: rest))) }
     let place = "/" + String(decoding: request.key, as: UTF8.self)
     guard
       let source = source
@@ -66,20 +69,25 @@ final class DocumentAnswer: AnswerSource {
 
   func stop() { source?.stop() }
 
+  /// The connection cuts off a client that has too much to take at once, however fast it reads.
+  /// Chunks are large all the same, because some clients parse each as one document of a watch.
+  private func chunk(of bytes: Bytes) -> Bytes {
+    let chunk = bytes.prefix(max(1, server.limits.unsentBytes / 2))
+    rest = chunk.count < bytes.count ? bytes[chunk.endIndex...] : []
+    return chunk
+  }
+
   private func piece(_ piece: DocumentPiece) -> AnswerPiece {
     var head = ResponseHead(stamp: server.port.stamp)
     switch piece {
     case .whole(let status, let bytes):
       head.status = status
-      return .begin(head, length: bytes.count, bytes)
-    case .line(let bytes), .end(let bytes):
-      guard !hasBegun else {
-        if case .end = piece { return .end(bytes) }
-        return .more(bytes)
-      }
-      hasBegun = true
-      if case .end = piece { return .begin(head, length: bytes.count, bytes) }
-      return .begin(head, length: nil, bytes)
+      return .begin(head, length: bytes.count, chunk(of: bytes))
+    case .line(let bytes):
+      defer { hasBegun = true }
+      return hasBegun ? .more(chunk(of: bytes)) : .begin(head, length: nil, chunk(of: bytes))
+    case .end(let bytes):
+      return hasBegun ? .end(bytes) : .begin(head, length: bytes.count, bytes)
     }
   }
 }
