@@ -68,6 +68,26 @@ struct WebSessionTests {
     #expect(try ask("DELETE", "/v1/websessions").status == 400)
   }
 
+  @Test("ending many sessions stops at a rejected write, and says what was applied before it")
+  func endManyRejected() throws {
+    let page = ClientReply.Body.found([.example(String(repeating: "a", count: 32))], more: true)
+    let written = { (outcome: CommandResult.Outcome) in
+      ClientReply.Body.written(CommandResult(revision: Revision(40), outcome: outcome))
+    }
+    let applied = written(.transaction(TransactionResult(succeeded: true, steps: [])))
+    for (before, outcome) in [([], "not_applied"), ([page, applied], "unknown")] {
+      try talk.request("DELETE", "/v1/websessions?user=ann")
+      for reply in before + [page, written(.refused(.forbidden(.write)))] {
+        talk.run()
+        talk.node.reply(reply)
+      }
+      try #require(talk.node.asked.isEmpty)
+      let response = try talk.response()
+      #expect(response.status == 403 && response.member("error", "outcome") == outcome)
+      #expect(response.text.contains("1 sessions were ended") == !before.isEmpty)
+    }
+  }
+
   @Test("a request that is repeated begins no second session")
   mutating func once() throws {
     let first = try ask("POST", "/v1/websessions", "{}", header: "Idempotency-Key: k")

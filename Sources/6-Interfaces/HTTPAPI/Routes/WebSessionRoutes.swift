@@ -136,9 +136,14 @@ enum WebSessionRoutes {
         return session.keys.map { Transaction.Step.delete(Delete(range: .key($0))) }
       }
       let ending = Transaction(compare: [], success: steps, failure: [])
-      return .ask(.command(.transaction(ending))) { _ in
+      return .ask(.command(.transaction(ending))) { reply throws(ClientError) in
+        // After a rejection the next page would be the same one again.
+        _ = try reply.result()
         let count = ended + page.items.count
-        return page.more ? endSome(of: user, ended: count, request) : .answer(.ended(count))
+        guard page.more else { return .answer(.ended(count)) }
+        return .partlyApplied(
+          "\(count) sessions were ended before that: repeat the request to end the others",
+          then: endSome(of: user, ended: count, request))
       }
     }
   }

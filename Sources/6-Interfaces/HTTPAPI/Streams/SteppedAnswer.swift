@@ -8,6 +8,8 @@ final class SteppedAnswer: AnswerSource, ReplyReceiver {
     case ask(ClientRequest, then: (ClientReply.Body) throws(ClientError) -> Step)
     /// Something that takes its time: the step that follows is handed to the closure.
     case wait((@escaping (Result<Step, ClientError>) -> Void) -> Void)
+    /// A part of the request is applied for good; the text says which, for later errors.
+    indirect case partlyApplied(String, then: Step)
     /// The last reply is shown like this.
     case answer(ReplyForm)
   }
@@ -17,6 +19,7 @@ final class SteppedAnswer: AnswerSource, ReplyReceiver {
   private let first: Step
   private var then: ((ClientReply.Body) throws(ClientError) -> Step)?
   private var connection: (any PieceTaker)?
+  private var appliedPart: String?
 
   let endsWithInput = false
 
@@ -61,10 +64,17 @@ final class SteppedAnswer: AnswerSource, ReplyReceiver {
           guard self.connection != nil else { return }
           self.take(reply) { () throws(ClientError) in try result.get() }
         }
+      case .partlyApplied(let part, let step):
+        appliedPart = part
+        take(reply) { () throws(ClientError) in step }
       case .answer(let form): finish(.reply(reply, form))
       }
     } catch {
-      finish(.refusal(Refusal(error)))
+      guard let appliedPart else { return finish(.refusal(Refusal(error))) }
+      let partial = ClientError(
+        error.code, "\(error.message); \(appliedPart)", outcome: .unknown,
+        retryable: error.retryable, leader: error.leader)
+      finish(.refusal(Refusal(partial)))
     }
   }
 
