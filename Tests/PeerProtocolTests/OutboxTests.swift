@@ -110,6 +110,17 @@ struct OutboxTests {
     #expect(outbox.heavyBytes <= Limits.bulkBytes + Limits.callBytes)
   }
 
+  @Test("responses to forwarded requests have more room than requests, but none exceeds a frame")
+  func responses() {
+    var outbox = Outbox()
+    let oversized = [UInt8](repeating: 0, count: Limits.frameBody + 1)[...]
+    #expect(outbox.offer(.forwardReply(PeerCall(id: 0, bytes: oversized))) == false)
+    var taken = 0
+    for id in 1...60 as ClosedRange<UInt64>
+    where outbox.offer(.forwardReply(PeerCall(id: id, bytes: Self.large))) { taken += 1 }
+    #expect(taken == 51)
+  }
+
   @Test("pitfall 60: a call is refused at the door or stays, and is never dropped later")
   func callsAreKept() {
     var outbox = Outbox()

@@ -44,4 +44,9 @@ package enum Limits {
   /// once.
   package static let callBytes = FrameFormat.headerSize + frameBody
   package static let callFrames = 16_384
+
+  /// Up to this many bytes of calls, an outbox still takes the response to a forwarded request. A
+  /// rejected request is sent again, but a rejected response is lost, and the client of an applied
+  /// write times out. One commit can produce many responses at once: this is 64 full pages.
+  package static let replyBytes = 256 << 20
 }

@@ -34,7 +34,7 @@ package struct Outbox: Sendable {
   package var isEmpty: Bool { prompt.isEmpty && heavy.isEmpty }
   package var count: Int { prompt.count + heavy.count }
   /// Estimated bytes of bulk frames and calls that wait; at most
-  /// `Limits.bulkBytes` + `Limits.callBytes`.
+  /// `Limits.bulkBytes` + `Limits.replyBytes`.
   package var heavyBytes: Int { bulkBytes + callBytes }
 
   /// Takes `frame`, or says that it will not be sent.
@@ -57,7 +57,8 @@ package struct Outbox: Sendable {
       }
       bulkBytes += size
     case .call:
-      guard callBytes + size <= Limits.callBytes, callCount < Limits.callFrames else {
+      let room = if case .forwardReply = frame { Limits.replyBytes } else { Limits.callBytes }
+      guard size <= Limits.callBytes, callBytes + size <= room, callCount < Limits.callFrames else {
         counters.refusedCalls += 1
         return false
       }
