@@ -32,6 +32,18 @@ struct ChangesTests {
     }
   }
 
+  @Test("previous values count against the size of a page")
+  func previousValues() throws {
+    var store = raised()
+    let large = [UInt8](repeating: 1, count: 1 << 20)[...]
+    for key in 0..<6 { store.apply(.put(Put(key: bytes("\(key)"), value: large))) }
+    let start = WatchPosition(store.revision)
+    for key in 0..<6 { store.put("\(key)", "short") }
+    let query = WatchQuery(range: .all, wantsPrevious: true)
+    #expect(try store.changes(after: start, query).revisions.count == 4)
+    #expect(try follow(store, from: start, query, most: 100).count == 6)
+  }
+
   @Test("puts and deletions come by revision, with what was there before")
   func order() throws {
     var store = raised()

@@ -64,6 +64,19 @@ struct LevelTests {
     }
   }
 
+  @Test("from level 4 on, short keys count 20 bytes each against the limit of previous values")
+  func previousOfShortKeys() {
+    for (level, isRejected) in [(Level(3), false), (Level(4), true)] {
+      var store = Store()
+      raise(&store, to: level)
+      let large = [UInt8](repeating: 1, count: (1 << 20) - 200)[...]
+      for key in 0..<4 { store.apply(.put(Put(key: bytes("large\(key)"), value: large))) }
+      for key in 0..<100 { store.put("\(key)", "") }
+      store.apply(.delete(Delete(range: .all, wantsPrevious: true)))
+      #expect(store.statistics.keys == (isRejected ? 104 : 0))
+    }
+  }
+
   @Test("a level is part of the state's hash")
   func hashed() {
     var (old, new) = (sample(), sample())

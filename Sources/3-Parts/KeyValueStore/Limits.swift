@@ -14,6 +14,10 @@ enum Limits {
   /// Bytes of keys and previous values that one command may ask for; it shares the longest frame
   /// with the pages.
   static let previousBytes = 4 << 20
+  /// From level 4 on a previous value counts at least this much, which bounds their number at some
+  /// 200,000. With their metadata, more would exceed a frame or what an HTTP client is sent at
+  /// once, and the result of a deletion that was applied would be lost.
+  static let previousItemBytes = 20
   /// Keys that one entry deletes one by one, some 2 µs each; ranges with more are cut out whole.
   static let deletedSingly = 128
   /// Keys that the comparisons of one transaction look at, some 50 ns each; more would cost the

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 public import ClientProtocol
+internal import RaftTypes
 
 extension StoreView {
   /// One page of a range, at the newest or an older revision.
@@ -138,11 +139,13 @@ extension StoreView {
     }
   }
 
-  /// Bytes of the keys and values of a range; beyond `limit` it is not counted how many.
+  /// Bytes of the keys and values of a range, as previous values count against their limit.
+  /// Counting stops beyond `limit`.
   func liveBytes(in range: KeyRange, limit: Int) -> Int {
+    let least = level >= Level(4) ? Limits.previousItemBytes : 0
     var bytes = 0
     forEachLive(in: range) { record in
-      bytes += record.byteCount
+      bytes += max(record.byteCount, least)
       return bytes <= limit
     }
     return bytes

@@ -88,7 +88,7 @@ extension StoreView {
         }
       }
       let event = change.event(in: self, withPrevious: query.wantsPrevious)
-      bytes += change.record.byteCount
+      bytes += change.record.byteCount + (event.previous?.value.count ?? 0)
       events.append(event)
     }
     if let last = found.last {
