@@ -28,4 +28,15 @@ struct PagingTests {
     #expect(asked.last?.contains("cursor=AbC_-") == true)
     #expect(asked.last?.contains("start=") == false)
   }
+
+  @Test("a cursor outside of the range brings in no key from outside")
+  func cursorOutside() {
+    let key = { (text: String) in Array(text.utf8)[...] }
+    let range = KeyRange(start: key("c"), end: .before(key("e")))
+    #expect(range.behind(key("a"), .ascending) == range)
+    #expect(range.behind(key("x"), .descending) == range)
+    #expect(range.behind(key("c"), .ascending) == KeyRange(start: key("c\0"), end: range.end))
+    #expect(KeyRange.key(key("c")).behind(key("a"), .ascending) == .key(key("c")))
+    #expect(KeyRange.key(key("c")).behind(key("x"), .descending) == .key(key("c")))
+  }
 }

@@ -68,13 +68,17 @@ extension KeyRange {
   /// mistake; from the least key on is everything, too, in words that every version takes.
   var deleted: KeyRange { self == .all ? KeyRange(start: [0], end: .unbounded) : self }
 
-  /// What is left of the range behind the key `after`.
+  /// The part of the range that follows the key `after`, which may lie outside of it.
   func behind(_ after: Bytes?, _ order: RangeQuery.Order) -> KeyRange {
     guard let after else { return self }
-    switch order {
+    switch (order, end) {
+    case (.ascending, _) where after.lexicographicallyPrecedes(start): return self
+    case (.descending, .single) where start.lexicographicallyPrecedes(after): return self
+    case (_, .single): return KeyRange(start: start, end: .before(start))
     // The least key above another is that key and a zero byte.
-    case .ascending: return KeyRange(start: after + [0], end: end)
-    case .descending: return KeyRange(start: start, end: .before(after))
+    case (.ascending, _): return KeyRange(start: after + [0], end: end)
+    case (.descending, .before(let end)) where end.lexicographicallyPrecedes(after): return self
+    case (.descending, _): return KeyRange(start: start, end: .before(after))
     }
   }
 }

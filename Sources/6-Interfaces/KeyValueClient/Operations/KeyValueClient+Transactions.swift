@@ -6,6 +6,9 @@ internal import RaftTypes
 extension KeyValueClient {
   /// Compares, then does one of two lists of steps, all at one revision.
   ///
+  /// A range step returns one page, and all of them together at most 4 MiB, so check `more`, even
+  /// for a single key.
+  ///
   /// - Parameter lock: only while this lock is held; else throws `lockLost`.
   @discardableResult
   public func transact(
