@@ -381,7 +381,7 @@ let package = Package(
       "NodeRuntimeTests",
       of: vocabulary + [
         "ClientProtocol", "KeyValueStore", "RaftCore", "WriteAheadLog", "Replica", "PosixStorage",
-        "NodeRuntime",
+        "NodeRuntime", "Backups",
       ], outside: concurrency + log),
     tests(
       "kvnodeTests",

@@ -47,33 +47,58 @@ final class BackupTests {
     rmdir(files.root)
   }
 
-  /// One life of a node that applies these seconds, with a file of entries every five and a
+  private func descriptor(
+    _ second: Int, in cluster: ClusterID = cluster, disk: UInt64 = 1
+  ) -> SnapshotDescriptor {
+    let store = seconds[second].store
+    let member = Member(
+      id: NodeID(1), incarnation: DiskIncarnation(disk), peerAddress: "a:1", clientAddress: "a:2")
+    return SnapshotDescriptor(
+      position: LogPosition(term: Term(1), index: store.appliedIndex), logTime: store.appliedTime,
+      membership: Membership(voters: [member]), cluster: cluster, stateHash: store.stateHash)
+  }
+
+  private var writer: BackupWriter<PosixFileSystem> {
+    BackupWriter(files, of: NodeID(1), in: Self.cluster)
+  }
+
+  private func plan() throws -> BackupPlan {
+    BackupPlan(try writer.open(), every: 30, header: writer.header)
+  }
+
+  /// One process run of a node that applies these seconds, with a log file every five and a
   /// snapshot every thirty.
   private func live(_ life: ClosedRange<Int>, as node: UInt64 = 1, keep: Int = 9) throws {
     let writer = BackupWriter(files, of: NodeID(node), in: Self.cluster)
-    var plan = BackupPlan(try writer.open(), every: 30)
-    let member = Member(
-      id: NodeID(1), incarnation: DiskIncarnation(1), peerAddress: "a:1", clientAddress: "a:2")
+    var plan = BackupPlan(try writer.open(), every: 30, header: writer.header)
     for second in life where second % 5 == 0 {
-      let (store, now) = (seconds[second].store, UInt64(second))
-      let end = SnapshotDescriptor(
-        position: LogPosition(term: Term(1), index: store.appliedIndex), logTime: store.appliedTime,
-        membership: Membership(voters: [member]), cluster: Self.cluster, stateHash: store.stateHash)
+      let (store, now, end) = (seconds[second].store, UInt64(second), descriptor(second))
       let applied = seconds[max(life.lowerBound, second - 4)...second].flatMap(\.entries)
-      try writer.write(plan.lacking(of: applied, upTo: store.appliedIndex), end, now: now)
+      let lacking = plan.lacking(of: applied, upTo: end) ?? []
+      if let file = try writer.write(lacking, end, now: now) { plan.wrote(file) }
       guard plan.beginSnapshot(at: store.appliedIndex, now: now) else { continue }
-      try writer.write(store.view(), end, now: now) { _ in }
-      plan.endSnapshot(begun: now, isWritten: true)
+      plan.wroteSnapshot(
+        try writer.write(store.view(), end, now: now, rest: { _ in }, decodes: { _ in true }))
       try writer.prune(keeping: keep)
     }
   }
 
-  private func isRight(_ second: Int) throws -> Bool {
-    let state = try BackupReader(files).state(at: LogTime(milliseconds: UInt64(second) * 1000)) {
+  private func state(_ second: Int?) throws -> BackupReader<PosixFileSystem>.State {
+    try BackupReader(files).state(at: second.map { LogTime(milliseconds: UInt64($0) * 1000) }) {
       try? SnapshotLoading.load($0, on: files)
     }
+  }
+
+  private func isRight(_ second: Int) throws -> Bool {
+    let state = try state(second)
     return state.store.stateHash == seconds[second].store.stateHash
-      && state.isLast == (second == 100)
+      && (state.completeUntil != nil) == (second == 100)
+  }
+
+  /// The node confirms at `time` that nothing was written after `second`.
+  private func idle(after second: Int, until time: UInt64) throws {
+    try writer.writeHeartbeat(
+      descriptor(second), at: LogTime(milliseconds: time * 1000), after: #require(plan().snapshot))
   }
 
   private func damage(_ name: String) throws {
@@ -119,13 +144,90 @@ final class BackupTests {
     #expect(throws: Fault.damaged(file: "80-ab.1-n1-226-240.log")) { try self.isRight(85) }
   }
 
-  @Test("a snapshot that failed is tried again after a minute")
+  @Test("a snapshot that failed is tried again after a minute, or when the node stops")
   func retry() {
-    var plan = BackupPlan([], every: 3600)
-    _ = plan.lacking(of: [], upTo: LogIndex(9))
+    var plan = BackupPlan([], every: 3600) { _ in nil }
+    _ = plan.lacking(of: [], upTo: descriptor(3))
     var begun = [100, 101].map { plan.beginSnapshot(at: LogIndex(9), now: $0) }
-    plan.endSnapshot(begun: 100, isWritten: false)
+    plan.snapshotFailed(wasCostly: true)
     begun += [159, 160].map { plan.beginSnapshot(at: LogIndex(9), now: $0) }
-    #expect(begun == [true, false, false, true])
+    plan.snapshotFailed(wasCostly: true)
+    begun.append(plan.beginSnapshot(at: LogIndex(9), now: 161, isLastChance: true))
+    #expect(begun == [true, false, false, true, true])
+  }
+
+  @Test("a time after the last write is known as far as a heartbeat reaches, also before a gap")
+  func heartbeats() throws {
+    try live(1...40)
+    #expect(try state(45).completeUntil == LogTime(milliseconds: 40_999))
+    try idle(after: 40, until: 48)
+    #expect(try state(47).completeUntil == nil)
+    #expect(try state(48).completeUntil == LogTime(milliseconds: 48_000))
+    try live(52...100)
+    #expect(try state(47).store.stateHash == seconds[40].store.stateHash)
+    let gap = Fault.gap(after: LogTime(milliseconds: 48_000), until: LogTime(milliseconds: 55_999))
+    #expect(throws: gap) { try self.state(49) }
+  }
+
+  @Test("a heartbeat proves nothing for an earlier state, and shows that the last files are lost")
+  func lostTail() throws {
+    try live(1...50)
+    try idle(after: 50, until: 60)
+    #expect(try state(nil).missingUntil == nil)
+    try files.remove("50-ab.1-n1-136-150.log")
+    #expect(try state(55).completeUntil == LogTime(milliseconds: 45_999))
+    #expect(try state(nil).missingUntil == LogTime(milliseconds: 60_000))
+  }
+
+  @Test("a cluster restored to an old state does not hide what the epoch before wrote since")
+  func laterEpoch() throws {
+    try live(1...100)
+    let restored = ClusterID(0xab, epoch: 2)
+    _ = try BackupWriter(files, of: NodeID(1), in: restored).write(
+      seconds[20].store.view(), descriptor(20, in: restored), now: 200, rest: { _ in },
+      decodes: { _ in true })
+    #expect(try isRight(70))
+    #expect(try state(150).hasLaterEpoch)
+    #expect(try state(200).descriptor.cluster == restored)
+    #expect(try state(nil).descriptor.cluster == restored)
+  }
+
+  @Test("a second in the middle of a log file is checked by the hash at the file's end")
+  func wrongHash() throws {
+    try live(1...10)
+    let (entries, right) = (seconds[11...15].flatMap(\.entries), descriptor(15))
+    let wrong = SnapshotDescriptor(
+      position: right.position, logTime: right.logTime, membership: right.membership,
+      cluster: right.cluster, stateHash: 1)
+    let file = try #require(try writer.write(entries[...], wrong, now: 15))
+    #expect(throws: Fault.damaged(file: file.name)) { try self.state(12) }
+  }
+
+  @Test("a damaged snapshot does not count towards keep, so its stand-in stays")
+  func pruningDamaged() throws {
+    try live(1...70)
+    try files.open("65-ab.1-n1-1-195.snapshot").truncate(to: 600)
+    try live(71...100, keep: 2)
+    for second in 35...100 { #expect(try isRight(second), "\(second)") }
+  }
+
+  @Test("a snapshot whose state cannot be decoded is not kept")
+  func undecodable() throws {
+    #expect(throws: LogFault.self) {
+      try self.writer.write(
+        self.seconds[5].store.view(), self.descriptor(5), now: 5, rest: { _ in },
+        decodes: { _ in false })
+    }
+    #expect(try files.list("").isEmpty)
+  }
+
+  @Test("the files of another restore of the same snapshot are not continued without a snapshot")
+  func otherHistory() throws {
+    try live(1...10)
+    for (disk, continues) in [(UInt64(1), true), (2, false)] {
+      var plan = try plan()
+      _ = plan.lacking(of: seconds[11].entries, upTo: descriptor(11, disk: disk))
+      #expect(plan.isRestorable == continues)
+    }
   }
 }

@@ -63,7 +63,7 @@ struct SnapshotDownloadTests {
   /// What came of a download without any patience.
   private func download(_ servers: [CannedServer]) async throws -> String {
     let place = try TemporaryFile("")
-    let target = try SnapshotTarget(place.path)
+    let target = try SnapshotTarget(try Destination(place.path))
     let endpoints = servers.map(\.endpoint)
     let client = KeyValueClient(ClientConfiguration(endpoints: endpoints))
     var download = SnapshotDownload(

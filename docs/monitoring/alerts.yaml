@@ -109,8 +109,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot write or copy its backups."
-          action: "Its log says why; it goes on by itself once that is mended."
+          summary: "{{ $labels.instance }} has backups that are not restorable, not up to date, or not copied."
+          action: "Its log and kvctl status say why; it writes a new snapshot by itself once the cause is gone."
 
       - alert: QuoinCertificateEnds
         expr: (quoin_certificate_end_timestamp_seconds > 0) - time() < 21 * 86400

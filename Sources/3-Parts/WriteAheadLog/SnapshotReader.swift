@@ -81,6 +81,12 @@ public struct SnapshotReader<Files: FileSystem> {
     return try lostHeader(offset + SnapshotFormat.trailerSize) == nil
   }
 
+  /// Whether the file ends with the second copy of its header, which a truncated file does not.
+  package func endsWithHeader() throws(LogFault) -> Bool {
+    guard size >= 2 * header.count else { return false }
+    return try fileBytes(header.count, at: size - header.count) == header
+  }
+
   /// Reads the whole state and throws `.damaged` if it could not be restored. Returns the offset of
   /// a lost copy of the header.
   func lostCopy() throws(LogFault) -> Int? { try lostHeader(try stateEnd()) }

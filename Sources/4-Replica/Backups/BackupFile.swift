@@ -1,6 +1,6 @@
 package import RaftTypes
 
-/// One file of a backup directory. Its name says what it holds, and it never changes.
+/// One file of a backup directory. Its name says what it holds.
 package struct BackupFile: Hashable, Sendable {
   /// The ending of its name.
   package enum Kind: String, Sendable {
@@ -8,6 +8,9 @@ package struct BackupFile: Hashable, Sendable {
     case snapshot
     /// The entries themselves.
     case log
+    /// A `BackupHeartbeat`, named after the snapshot that it follows. The only kind of file that
+    /// is replaced. Released programs do not know the ending, and ignore the file.
+    case heartbeat
   }
 
   package let kind: Kind
@@ -38,6 +41,11 @@ extension BackupFile {
       kind: kind, made: made, cluster: ClusterID(number, epoch: epoch), node: NodeID(node),
       entries: first...last)
     guard self.name == name else { return nil }
+  }
+
+  /// The heartbeat file of this snapshot.
+  var heartbeat: BackupFile {
+    BackupFile(kind: .heartbeat, made: made, cluster: cluster, node: node, entries: entries)
   }
 
   /// Those that these names stand for, by the last entry that they cover.

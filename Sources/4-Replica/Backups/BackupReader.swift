@@ -14,8 +14,13 @@ package struct BackupReader<Files: FileSystem> {
     package fileprivate(set) var store: Store
     fileprivate var position: LogPosition
     fileprivate let base: SnapshotDescriptor
-    /// No later entry is there: what was written after this state, if anything, is unknown.
-    package fileprivate(set) var isLast = true
+    /// What was written after this time, if anything, is unknown. Nil if the state is known to be
+    /// that of the requested second.
+    package fileprivate(set) var completeUntil: LogTime?
+    /// A node had backed up later entries by this time, but their files are not in the directory.
+    package fileprivate(set) var missingUntil: LogTime?
+    /// The directory also has a later epoch, whose backups go on.
+    package fileprivate(set) var hasLaterEpoch = false
 
     /// For a snapshot of it.
     package var descriptor: SnapshotDescriptor {
@@ -30,7 +35,7 @@ package struct BackupReader<Files: FileSystem> {
     case empty
     case severalClusters
     case tooEarly(oldest: LogTime)
-    /// Entries are missing behind the first time; a snapshot goes on at the second.
+    /// Entries are missing after the first time; a snapshot goes on at the second.
     case gap(after: LogTime, until: LogTime?)
     case damaged(file: String)
   }
@@ -43,6 +48,9 @@ package struct BackupReader<Files: FileSystem> {
     all = BackupFile.all(try files.list(""))
   }
 
+  /// The time of the newest heartbeat; nil in a directory that has none.
+  package var lastHeartbeat: LogTime? { heartbeats().map(\.time).max() }
+
   /// The state at the end of a second; without one, the newest.
   /// - Parameter load: reads a snapshot; nil: it is damaged, and the one before takes its place.
   package func state(at time: LogTime?, load: (_ name: String) -> Store?) throws(Fault) -> State {
@@ -52,20 +60,49 @@ package struct BackupReader<Files: FileSystem> {
     let end = LogTime(milliseconds: time.map { $0.milliseconds / 1000 * 1000 + 999 } ?? .max)
     let snapshots = snapshots()
     guard let oldest = snapshots.first else { throw .empty }
-    let earlier = snapshots.filter { $0.head.logTime <= end }
+    var earlier = snapshots.filter { $0.head.logTime <= end }
+    while let last = earlier.last?.head, last.cluster != earlier.first?.head.cluster,
+      wasRestored(last, after: end)
+    {
+      earlier.removeAll { $0.head.cluster == last.cluster }
+    }
     guard let best = earlier.last else { throw .tooEarly(oldest: oldest.head.logTime) }
     for (name, head) in earlier.reversed() where head.cluster == best.head.cluster {
       guard var state = load(name).map({ State(store: $0, position: head.position, base: head) })
       else { continue }
-      try replay(&state, until: end)
+      if try replay(&state, until: end) { return state }
+      let (index, hash) = (state.position.index, state.store.stateHash)
+      let heartbeats = heartbeats().filter { $0.state.cluster == head.cluster }
+      let idle = heartbeats.filter { $0.state.stateHash == hash }.map(\.time)
+      let known = idle.reduce(state.store.appliedTime, max)
+      if known > end { return state }
       let goesOn = all.contains {
-        $0.cluster == head.cluster && $0.entries.upperBound > state.position.index.number
+        $0.kind != .heartbeat && $0.cluster == head.cluster && $0.entries.upperBound > index.number
       }
-      guard state.isLast, goesOn else { return state }
-      throw .gap(
-        after: state.store.appliedTime, until: snapshots.map(\.head.logTime).first { $0 > end })
+      guard !goesOn else {
+        throw .gap(after: known, until: snapshots.map(\.head.logTime).first { $0 > end })
+      }
+      state.completeUntil = known
+      state.hasLaterEpoch = all.contains { $0.cluster.epoch > head.cluster.epoch }
+      state.missingUntil = heartbeats.filter { $0.state.position.index > index }.map(\.time).max()
+      return state
     }
     throw .damaged(file: best.name)
+  }
+
+  /// Whether the epoch of this snapshot began only after `time`, from a state that the epoch before
+  /// had left behind. Its first snapshot carries the log time of that old state, so by log time
+  /// alone it would hide the rest of the earlier epoch.
+  private func wasRestored(_ head: SnapshotDescriptor, after time: LogTime) -> Bool {
+    let begun = all.lazy.filter { $0.cluster == head.cluster }.map(\.made).min() ?? 0
+    return begun > time.milliseconds / 1000
+      && all.contains {
+        $0.cluster.epoch < head.cluster.epoch && $0.made >= head.logTime.milliseconds / 1000
+      }
+  }
+
+  private func heartbeats() -> [BackupHeartbeat] {
+    all.filter { $0.kind == .heartbeat }.compactMap { BackupHeartbeat($0, in: files) }
   }
 
   /// Those whose header can be read, the oldest first.
@@ -76,7 +113,8 @@ package struct BackupReader<Files: FileSystem> {
     }
   }
 
-  private func replay(_ state: inout State, until end: LogTime) throws(Fault) {
+  /// - Returns: whether an entry after `end` was reached.
+  private func replay(_ state: inout State, until end: LogTime) throws(Fault) -> Bool {
     var damaged: String?
     for file in all where file.kind == .log && file.cluster == state.base.cluster {
       guard file.entries.contains(state.position.index.next.number) else { continue }
@@ -85,17 +123,21 @@ package struct BackupReader<Files: FileSystem> {
         continue
       }
       damaged = nil
+      // The hash is that of the file's end, so the entries after `end` are applied too.
+      var wanted: State?
       for entry in entries where entry.index == state.store.appliedIndex.next {
-        guard entry.logTime <= end else {
-          state.isLast = false
-          return
-        }
+        if wanted == nil, entry.logTime > end { wanted = state }
         _ = state.store.apply(entry)
         state.position = entry.position
       }
       guard state.store.stateHash == head.stateHash else { throw .damaged(file: file.name) }
+      if let wanted {
+        state = wanted
+        return true
+      }
     }
     if let damaged { throw .damaged(file: damaged) }
+    return false
   }
 
   private func read(_ file: BackupFile) -> ([Entry], SnapshotDescriptor)? {

@@ -34,30 +34,65 @@ package struct BackupWriter<Files: FileSystem> {
     return BackupFile.all(names).filter(isOwn)
   }
 
+  /// The header of a file; nil if that is missing or truncated.
+  package func header(of file: BackupFile) -> SnapshotDescriptor? {
+    try? BackupAudit.open(file, in: files).descriptor
+  }
+
+  /// The cluster of a file that makes a restore from this directory fail, or return another
+  /// cluster's state. Earlier epochs do neither.
+  package func foreignCluster() throws(FileFault) -> ClusterID? {
+    try files.list("").lazy.compactMap { BackupFile(name: $0)?.cluster }.first {
+      $0.number != cluster.number || $0.epoch > cluster.epoch
+    }
+  }
+
+  /// Writes a log file; none for no entries.
   /// - Parameter end: the state after the last of them.
   package func write(
     _ entries: ArraySlice<Entry>, _ end: SnapshotDescriptor, now: UInt64
-  ) throws(LogFault) {
-    guard let first = entries.first else { return }
+  ) throws(LogFault) -> BackupFile? {
+    guard let first = entries.first else { return nil }
     var bytes = ByteWriter(capacity: entries.reduce(0) { $0 + EntryFormat.size(of: $1) })
     for entry in entries { EntryFormat.write(entry, to: &bytes) }
-    try write(.log, from: first.index.number, end, now, [bytes.bytes]) { _ in }
+    let file = file(.log, from: first.index.number, end, now)
+    try write(file, end, [bytes.bytes])
+    return file
   }
 
-  /// - Parameter rest: is called with the bytes of each step, and may take its time.
+  /// Writes a snapshot.
+  /// - Parameters:
+  ///   - rest: is called with the bytes of each step, and may take its time.
+  ///   - decodes: whether the state in the file of that name can be loaded.
   package func write(
-    _ view: StoreView, _ descriptor: SnapshotDescriptor, now: UInt64, rest: (Int) -> Void
+    _ view: StoreView, _ descriptor: SnapshotDescriptor, now: UInt64, rest: (Int) -> Void,
+    decodes: (String) -> Bool
+  ) throws(LogFault) -> BackupFile {
+    let file = file(.snapshot, from: 1, descriptor, now)
+    try write(file, descriptor, SnapshotEncoder(view), rest: rest, decodes: decodes)
+    return file
+  }
+
+  /// Records that `state` contains every write that was committed before `time`.
+  /// - Parameter snapshot: the start of the chain that leads to `state`.
+  package func writeHeartbeat(
+    _ state: SnapshotDescriptor, at time: LogTime, after snapshot: BackupFile
   ) throws(LogFault) {
-    try write(.snapshot, from: 1, descriptor, now, SnapshotEncoder(view), rest)
+    try write(snapshot.heartbeat, state, [BackupHeartbeat(state: state, time: time).body])
+  }
+
+  private func file(
+    _ kind: BackupFile.Kind, from first: UInt64, _ end: SnapshotDescriptor, _ now: UInt64
+  ) -> BackupFile {
+    BackupFile(
+      kind: kind, made: now, cluster: cluster, node: node,
+      entries: first...end.position.index.number)
   }
 
   private func write(
-    _ kind: BackupFile.Kind, from first: UInt64, _ end: SnapshotDescriptor, _ now: UInt64,
-    _ chunks: some Sequence<[UInt8]>, _ rest: (Int) -> Void
+    _ file: BackupFile, _ end: SnapshotDescriptor, _ chunks: some Sequence<[UInt8]>,
+    rest: (Int) -> Void = { _ in }, decodes: (String) -> Bool = { _ in true }
   ) throws(LogFault) {
-    let file = BackupFile(
-      kind: kind, made: now, cluster: cluster, node: node,
-      entries: first...end.position.index.number)
     var writer = try SnapshotWriter(files, end, name: file.name)
     for chunk in chunks {
       try writer.append(chunk[...])
@@ -66,16 +101,24 @@ package struct BackupWriter<Files: FileSystem> {
     _ = try writer.finish()
     do throws(LogFault) {
       try SnapshotReader(files, path: file.name).verify()
+      guard decodes(file.name) else {
+        throw .damaged(Damage(path: file.name, offset: 0, finding: "its state cannot be decoded"))
+      }
     } catch {
       try? files.remove(file.name)
       throw error
     }
   }
 
-  /// Leaves the newest snapshots, and the entries behind the oldest of them.
-  package func prune(keeping count: Int) throws(FileFault) {
+  /// Leaves the newest intact snapshots, and everything after the oldest of them. A damaged
+  /// snapshot does not count: the one before it has to stand in for it.
+  /// - Parameter corrupt: snapshots whose damage does not show in their headers.
+  package func prune(keeping count: Int, corrupt: [BackupFile] = []) throws(FileFault) {
     let own = BackupFile.all(try files.list("")).filter(isOwn)
-    let kept = own.filter { $0.kind == .snapshot }.suffix(count)
+    let intact = own.filter {
+      $0.kind == .snapshot && !corrupt.contains($0) && header(of: $0) != nil
+    }
+    let kept = intact.suffix(count).flatMap { [$0, $0.heartbeat] }
     guard let oldest = kept.first?.entries.upperBound else { return }
     for file in own where file.entries.upperBound <= oldest && !kept.contains(file) {
       try files.remove(file.name)

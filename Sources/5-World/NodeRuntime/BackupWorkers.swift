@@ -1,45 +1,82 @@
-package import Backups
+internal import Backups
 internal import Glibc
-package import KeyValueStore
+internal import KeyValueStore
+package import Logging
 package import RaftTypes
+internal import Replica
 internal import Synchronization
 package import WriteAheadLog
 
-/// The two threads that write a node's backups: entries go on while a snapshot takes its minutes.
+/// The two threads that write and audit a node's backups: entries go on while a snapshot takes its
+/// minutes.
 package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
-  /// How backups stand.
+  /// The status of the backups.
   package struct Report: Sendable {
     /// When the newest snapshot was begun, in seconds since 1970.
-    package fileprivate(set) var made: UInt64 = 0
-    /// Files that were written in this life.
-    package fileprivate(set) var files = 0
-    /// What went wrong last; a snapshot ends it.
-    package fileprivate(set) var fault: String?
+    package let made: UInt64
+    /// Grows whenever there are new snapshots or log files to copy.
+    package let files: Int
+    /// Grows with each heartbeat.
+    package let heartbeats: Int
+    /// Why a restore would fail or lack writes; nil: it would not.
+    package let failure: String?
+    /// Whether the threads have nothing to do.
+    package let isIdle: Bool
   }
 
   private struct State {
     /// Nil until the directory was read.
     var plan: BackupPlan?
     var waiting = 0
-    var report = Report()
+    /// Jobs that the snapshot thread has not finished.
+    var slowJobs = 0
+    var files = 0
+    var heartbeats = 0
+    var audited: UInt64?
+    var heartbeat: LogTime?
+    /// Snapshots that the scrub has found damaged.
+    var corrupt: [BackupFile] = []
+    var needsPruning = false
+    var needsListing = true
+    // Each failure ends by its own remedy: a snapshot, a heartbeat, a clean directory.
+    var chainFailure: String?
+    var heartbeatFailure: String?
+    var directoryFailure: String?
+
+    mutating func noteGap(_ cause: String) {
+      plan?.noteGap()
+      chainFailure = cause
+    }
   }
 
   private typealias Job = @Sendable () -> Void
+  private typealias Audit = BackupAudit<Files>
 
+  private let files: Files
   private let writer: BackupWriter<Files>
   private let every: UInt64
   private let keep: Int
+  private let log: Logger
   private let state = Mutex(State())
+  // Each is used by one thread only.
+  private let prober: Mutex<Audit>
+  private let scrubber: Mutex<Audit>
   private let logs = thread("backup-log")
   private let snapshots = thread("backup-state")
 
   /// - Parameters:
   ///   - every: seconds from one snapshot to the next.
   ///   - keep: how many of them stay.
-  package init(_ writer: BackupWriter<Files>, every: UInt64, keep: Int) {
-    self.writer = writer
+  package init(
+    _ files: Files, of node: NodeID, in cluster: ClusterID, every: UInt64, keep: Int, log: Logger
+  ) {
+    self.files = files
+    writer = BackupWriter(files, of: node, in: cluster)
     self.every = every
     self.keep = keep
+    self.log = log
+    prober = Mutex(Audit(files))
+    scrubber = Mutex(Audit(files))
   }
 
   private static func thread(_ name: String) -> Worker<Job> {
@@ -49,72 +86,265 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
+  /// As of now.
+  package var report: Report {
+    state.withLock { state in
+      let isStalled = state.waiting >= Backups.Limits.waitingLogs
+      let failure = state.chainFailure ?? state.heartbeatFailure ?? state.directoryFailure
+      return Report(
+        made: state.plan?.snapshot?.made ?? 0, files: state.files, heartbeats: state.heartbeats,
+        failure: isStalled ? "the disk of backup.to does not keep up" : failure,
+        isIdle: state.waiting + state.slowJobs == 0)
+    }
+  }
+
+  /// Drops the batch if too many wait; the next one finds the gap.
+  package func submit(_ batch: BackupBatch) {
+    let hasRoom = state.withLock { state in
+      guard state.waiting < Backups.Limits.waitingLogs else { return false }
+      state.waiting += 1
+      return true
+    }
+    guard hasRoom else { return }
+    logs.submit([
+      {
+        self.write(batch, isLast: false)
+        self.state.withLock { $0.waiting -= 1 }
+      }
+    ])
+  }
+
+  /// What was written so far may be wrong, so the next batch starts a new chain.
+  package func distrust(_ cause: String) {
+    logs.submit([{ self.state.withLock { $0.noteGap(cause) } }])
+  }
+
+  /// Writes the batches that wait and `last`. Waits for a snapshot only if it closes a gap: the
+  /// next process run begins any other one again.
+  package func stop(after last: BackupBatch?, _ done: @escaping @Sendable () -> Void) {
+    if let last { logs.submit([{ self.write(last, isLast: true) }]) }
+    logs.stop {
+      guard self.state.withLock({ $0.plan?.isRestorable }) == false else {
+        self.snapshots.stop()
+        return done()
+      }
+      self.snapshots.stop(done)
+    }
+  }
+
+  // MARK: The log thread
+
+  private func write(_ batch: BackupBatch, isLast: Bool) {
+    guard openPlan() else { return }
+    writeEntries(batch)
+    guard belongsToThisLog(batch) else { return }
+    let isAudited = audit(at: batch.now, isForced: isLast)
+    writeHeartbeat(batch)
+    let begins = state.withLock {
+      $0.plan?.beginSnapshot(at: batch.end.position.index, now: batch.now, isLastChance: isLast)
+    }
+    if begins == true {
+      runSlowly { self.writeSnapshot(batch) }
+    } else if isAudited, !isLast, state.withLock({ $0.slowJobs == 0 }) {
+      runSlowly { self.scrub() }
+    }
+  }
+
+  private func openPlan() -> Bool {
+    guard state.withLock({ $0.plan == nil }) else { return true }
+    do {
+      let own = try writer.open()
+      let plan = BackupPlan(own, every: every, header: writer.header)
+      state.withLock {
+        $0.plan = plan
+        // The last process run may have ended before they were copied.
+        if $0.files == 0, !own.isEmpty { $0.files = 1 }
+      }
+      return true
+    } catch {
+      state.withLock { $0.chainFailure = Self.cause(error) }
+      return false
+    }
+  }
+
+  private func writeEntries(_ batch: BackupBatch) {
+    let lacking: ArraySlice<Entry>? = state.withLock { state in
+      let wasRestorable = state.plan?.isRestorable == true
+      let wasAhead = state.plan?.isAheadOfNode == true
+      let lacking = state.plan?.lacking(of: batch.entries, upTo: batch.end)
+      if wasAhead, let plan = state.plan, plan.isRestorable, !plan.isAheadOfNode {
+        // The directory could not be read at first, but its files turn out to fit.
+        state.chainFailure = nil
+      }
+      if lacking == nil, wasRestorable {
+        state.noteGap("entries are missing before index \(batch.end.position.index.number)")
+      }
+      return lacking
+    }
+    do throws(LogFault) {
+      guard let file = try writer.write(lacking ?? [], batch.end, now: batch.now) else { return }
+      state.withLock {
+        $0.plan?.wrote(file)
+        $0.files += 1
+      }
+    } catch {
+      state.withLock { $0.noteGap(Self.cause(error)) }
+    }
+  }
+
+  /// Files that are ahead of a node which has caught up were written by another cluster of the same
+  /// ID. Nothing is added to them, because restore and retention would prefer them.
+  private func belongsToThisLog(_ batch: BackupBatch) -> Bool {
+    state.withLock { state in
+      guard let plan = state.plan, plan.isAheadOfNode, batch.confirmed != nil else { return true }
+      state.chainFailure =
+        "backup.to has files up to index \(plan.reach), which this cluster has not reached: they "
+        + "are from an earlier restore of the same snapshot; move them away"
+      state.plan = nil
+      return false
+    }
+  }
+
+  /// - Returns: whether it was time for it.
+  private func audit(at now: UInt64, isForced: Bool) -> Bool {
+    let chain: [BackupFile]? = state.withLock { state in
+      let since = state.audited.map { max(now, $0) - min(now, $0) } ?? .max
+      guard isForced || since >= Backups.Limits.auditSeconds else { return nil }
+      state.audited = now
+      return state.plan?.isRestorable == true ? state.plan?.chain : nil
+    }
+    guard let chain else { return false }
+    do throws(Audit.Finding) {
+      try prober.withLock { audit throws(Audit.Finding) in try audit.probe(chain) }
+    } catch {
+      note(error)
+    }
+    return true
+  }
+
+  private func writeHeartbeat(_ batch: BackupBatch) {
+    let snapshot: BackupFile? = state.withLock { state in
+      guard let plan = state.plan, plan.isRestorable, batch.confirmed != state.heartbeat,
+        plan.reach == batch.end.position.index.number
+      else { return nil }
+      return plan.snapshot
+    }
+    if let snapshot { writeHeartbeat(batch, after: snapshot) }
+  }
+
+  private func runSlowly(_ job: @escaping Job) {
+    state.withLock { $0.slowJobs += 1 }
+    snapshots.submit([
+      {
+        job()
+        self.tidy()
+        self.state.withLock { $0.slowJobs -= 1 }
+      }
+    ])
+  }
+
+  // MARK: The snapshot thread
+
+  private func writeSnapshot(_ batch: BackupBatch) {
+    do throws(LogFault) {
+      // No log waits for it, so it never hurries.
+      let file = try writer.write(
+        batch.view, batch.end, now: batch.now, rest: Leisure.pacing(LogGrowth())
+      ) { name in
+        !batch.canDecode || (try? SnapshotLoading.load(name, on: files)) != nil
+      }
+      // Before the log thread knows the snapshot, so that only one thread writes this file.
+      writeHeartbeat(batch, after: file)
+      state.withLock { state in
+        state.plan?.wroteSnapshot(file)
+        if state.plan?.isRestorable == true { state.chainFailure = nil }
+        state.corrupt.removeAll { $0 == file }
+        state.files += 1
+        (state.needsPruning, state.needsListing) = (true, true)
+      }
+    } catch {
+      let wasCostly = if case .file = error { false } else { true }
+      state.withLock {
+        $0.plan?.snapshotFailed(wasCostly: wasCostly)
+        $0.chainFailure = Self.cause(error)
+      }
+    }
+  }
+
+  private func scrub() {
+    let chain = state.withLock { $0.plan?.isRestorable == true ? $0.plan?.chain : nil } ?? []
+    do throws(Audit.Finding) {
+      try scrubber.withLock { audit throws(Audit.Finding) in
+        try audit.scrub(chain, rest: Leisure.pacing(LogGrowth()))
+      }
+    } catch {
+      note(error)
+    }
+  }
+
+  /// Applies the retention and looks for files of other clusters; repeated until both succeed.
+  private func tidy() {
+    let (prunes, lists, corrupt) = state.withLock { ($0.needsPruning, $0.needsListing, $0.corrupt) }
+    guard lists else { return }
+    var failure: String?
+    do throws(FileFault) {
+      if prunes { try writer.prune(keeping: keep, corrupt: corrupt) }
+      state.withLock { $0.needsPruning = false }
+      failure = try writer.foreignCluster().map {
+        "backup.to also has backups of cluster \($0), which a restore cannot tell from this "
+          + "cluster's: move them to a directory of their own"
+      }
+    } catch {
+      failure = Self.cause(error)
+    }
+    state.withLock { ($0.directoryFailure, $0.needsListing) = (failure, failure != nil) }
+  }
+
+  // MARK: Both threads
+
+  private func writeHeartbeat(_ batch: BackupBatch, after snapshot: BackupFile) {
+    guard let time = batch.confirmed else { return }
+    do throws(LogFault) {
+      try writer.writeHeartbeat(batch.end, at: time, after: snapshot)
+      state.withLock {
+        ($0.heartbeat, $0.heartbeatFailure) = (time, nil)
+        $0.heartbeats += 1
+      }
+    } catch {
+      state.withLock { $0.heartbeatFailure = Self.cause(error) }
+    }
+  }
+
+  private func note(_ finding: Audit.Finding) {
+    let file = finding.file
+    let cause =
+      switch finding.fault {
+      case .file(.notFound): "\(file.name) is missing"
+      case .damaged(let damage): "\(file.name) is damaged: \(damage.finding)"
+      case _: "\(file.name): \(Self.cause(finding.fault))"
+      }
+    let isNeeded = state.withLock { state in
+      // A new snapshot may have replaced the chain, and the file was pruned.
+      guard state.plan?.chain.contains(file) == true else { return false }
+      state.noteGap(cause)
+      if file.kind == .snapshot, case .damaged = finding.fault {
+        state.corrupt = state.corrupt.suffix(keep) + [file]
+      }
+      return true
+    }
+    // The new snapshot may end the failure before anybody has seen the report.
+    if isNeeded { log.error("backup file \(cause); starts over with a new snapshot") }
+  }
+
   /// Without the file's name, which is another each time, and without advice that is for a log.
-  private static func words(_ error: any Error) -> String {
+  private static func cause(_ error: any Error) -> String {
     switch (error as? FileFault).map(LogFault.file) ?? error as? LogFault {
     case .diskFull, .file(.noSpace): "the disk of backup.to is full"
     case .file(.notFound): "the directory of backup.to is not there: make it, for the node's user"
     case .file(.io(_, let operation, let code)):
       "\(operation) in backup.to: \(String(cString: strerror(code)))"
-    case .damaged: "a file is not read back as it was written"
+    case .damaged(let damage): "a new file fails its verification: \(damage.finding)"
     case _: "\(error)"
-    }
-  }
-
-  /// As of now.
-  package var report: Report { state.withLock { $0.report } }
-
-  /// Takes what was applied since the last call, and the state that it has led to.
-  package func submit(_ entries: [Entry], _ end: SnapshotDescriptor, _ view: StoreView) {
-    let hasRoom = state.withLock { state in
-      guard state.waiting < Backups.Limits.waitingLogs else {
-        state.report.fault = "its disk does not keep up"
-        return false
-      }
-      state.waiting += 1
-      return true
-    }
-    if hasRoom { logs.submit([{ self.write(entries, end, view) }]) }
-  }
-
-  /// Writes the entries that wait. Nobody waits for a snapshot: the next life begins it again.
-  package func stop(_ done: @escaping @Sendable () -> Void) {
-    snapshots.stop()
-    logs.stop(done)
-  }
-
-  private func write(_ entries: [Entry], _ end: SnapshotDescriptor, _ view: StoreView) {
-    defer { state.withLock { $0.waiting -= 1 } }
-    let (now, index) = (BootClock.logTime().milliseconds / 1000, end.position.index)
-    do {
-      if state.withLock({ $0.plan == nil }) {
-        let plan = BackupPlan(try writer.open(), every: every)
-        state.withLock { ($0.plan, $0.report) = (plan, Report(made: plan.made)) }
-      }
-      let lacking = state.withLock { $0.plan?.lacking(of: entries, upTo: index) } ?? []
-      try writer.write(lacking, end, now: now)
-      if !lacking.isEmpty { state.withLock { $0.report.files += 1 } }
-    } catch {
-      state.withLock {
-        $0.plan?.lostEntries()
-        $0.report.fault = Self.words(error)
-      }
-    }
-    guard state.withLock({ $0.plan?.beginSnapshot(at: index, now: now) }) == true else { return }
-    snapshots.submit([{ self.write(view, end, now: now) }])
-  }
-
-  private func write(_ view: StoreView, _ descriptor: SnapshotDescriptor, now: UInt64) {
-    var isWritten = false
-    defer { state.withLock { $0.plan?.endSnapshot(begun: now, isWritten: isWritten) } }
-    do {
-      // No log waits for it, so it never hurries.
-      try writer.write(view, descriptor, now: now, rest: Leisure.pacing(LogGrowth()))
-      isWritten = true
-      try writer.prune(keeping: keep)
-      state.withLock { $0.report = Report(made: now, files: $0.report.files + 1) }
-    } catch {
-      state.withLock { $0.report.fault = Self.words(error) }
     }
   }
 }

@@ -45,6 +45,8 @@ where Files: Sendable {
   package var followRights: (RightsTable) -> Void = { _ in }
   /// Hears of the entries that a turn has applied, on a node that makes backups.
   package var followEntries: ([Entry]) -> Void = { _ in }
+  /// Called when the node's state was found to differ from the quorum's.
+  package var didQuarantine: () -> Void = {}
 
   /// Of this node's life.
   package private(set) var turnTimes = TurnTimes()
@@ -207,6 +209,7 @@ where Files: Sendable {
         \(replica.settings.clientAddress)
         """)
     case .quarantined(let quarantine):
+      didQuarantine()
       log.error(
         """
         the state differs from what a quorum has at index \(quarantine.agreed.index.number): \

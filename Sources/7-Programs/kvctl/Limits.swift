@@ -13,6 +13,10 @@ enum Limits {
   static let machinePauses = 100_000
   /// Requests that one event loop of a benchmark sends in one go: a millisecond of work.
   static let requestsOfTurn = 64
+  /// Symbolic links that are followed to an output file: as many as Linux follows.
+  static let symbolicLinks = 40
+  /// Bytes of a snapshot that are copied to a stream at a time.
+  static let copiedBytes = 1 << 20
   /// Nodes of a local cluster: more processes than that help nobody on one machine.
   static let localNodes = 9
   /// Bytes of a value that a command is told through its environment; Linux takes 128 KiB with the

@@ -75,8 +75,6 @@ extension EndToEnd {
         try await cluster.serves()
         for key in ["a/1", "a/2", "b"] { try await cluster.client.put(key, "new") }
         #expect(try await cluster.ctl("compact", "--keep", "1").code == 0)
-        let late = try await cluster.ctl("restore", backups, "--at", "now", "--prefix", "a/")
-        #expect(late.code == 1 && late.errors.contains("nothing was changed"))
         let done = try await cluster.ctl("restore", backups, "--prefix", "a/")
         #expect(done.code == 0, "\(done.errors)")
         #expect(try await cluster.ctl("ls", "--values").output == "a/1\told\nb\tnew\n")

@@ -1,3 +1,4 @@
+import Glibc
 import KeyValueClient
 import Testing
 
@@ -23,6 +24,32 @@ extension EndToEnd {
           #expect(saved.code == 0, "node \(id): \(saved.errors)")
           let verified = try await cluster.kvctl(["snapshot", "verify", file])
           #expect(verified.code == 0, "node \(id): \(verified.errors)")
+        }
+      }
+    }
+
+    @Test("pipes, descriptors, FIFOs and links get the snapshot, and stay what they are")
+    func streams() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try await cluster.client.put("a", "1")
+        let kvctl = try #require(Programs.found).kvctl
+        let save = "\(kvctl) snapshot save \(cluster.connection.joined(separator: " "))"
+        // Links of the test's own stand in for /dev/stdout, which a bug would replace.
+        let scripts = [
+          "\(save) - | cat >got",
+          "ln -s /proc/self/fd/1 out; \(save) out -o json | cat >got; test -L out",
+          "ln -s /proc/self/fd/1 out; \(save) out >got 2>&1; test -L out",
+          "mkfifo out; timeout 20 cat out >got & \(save) out; wait; test -p out",
+          "ln -s got out; \(save) out; test -L out",
+        ]
+        for (number, script) in scripts.enumerated() {
+          let folder = "\(cluster.folder.path)/case\(number)"
+          mkdir(folder, 0o700)
+          let run = try await cluster.run(
+            "/bin/bash", ["-eo", "pipefail", "-c", "cd \(folder); export TMPDIR=.; \(script)"])
+          let verified = try await cluster.kvctl(["snapshot", "verify", folder + "/got"])
+          #expect(run.code == 0 && verified.code == 0, "\(script): \(run.errors)\(verified.errors)")
+          #expect(Folder.names(in: folder).allSatisfy { ["got", "out"].contains($0) }, "\(script)")
         }
       }
     }

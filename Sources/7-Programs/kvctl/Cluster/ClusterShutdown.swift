@@ -4,8 +4,8 @@ internal import Glibc
 /// is asked to stop (SIGTERM), and killed when it has not within the time.
 struct ClusterShutdown {
   /// How long a node may take to hand leadership over, finish its writes and close: several
-  /// elections.
-  static let patience: Duration = .seconds(10)
+  /// elections, and the ten seconds that it gives its last backup.
+  static let patience: Duration = .seconds(15)
 
   private var running: [NodeProcess] = []
   /// What still runs on one of the directories, and why it was left alone.

@@ -62,6 +62,7 @@ struct LoadCommand: AsyncParsableCommand {
     let client = KeyValueClient(
       ClientConfiguration(
         toward: try access.resolve(endpoints), deadline: timeout.duration))
+    let state = try state.map { path throws(CommandFailure) in try Destination.regularFile(path) }
     let resuming: LoadState? = try state.flatMap { path throws(CommandFailure) in
       try LoadState.read(path)
     }

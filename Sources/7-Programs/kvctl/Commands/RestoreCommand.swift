@@ -6,12 +6,11 @@ internal import KeyValueClient
 internal import KeyValueStore
 internal import PosixStorage
 internal import RaftTypes
-internal import SystemPackage
 internal import WriteAheadLog
 
 struct RestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "restore", abstract: "Brings back any second from a directory of backups.",
+    commandName: "restore", abstract: "Restores to a point in time from a backup directory.",
     discussion: """
       Makes the state of that second, checks it, and says what it holds. --file saves it as a \
       snapshot, of which kvctl snapshot restore makes a cluster. --prefix makes keys of a cluster \
@@ -25,7 +24,7 @@ struct RestoreCommand: AsyncParsableCommand {
       "'10 minutes ago', 14:05, '2026-12-01 14:05:30'; default: the newest.", valueName: "time"),
     transform: PointInTime.option)
   var at: PointInTime?
-  @Option(help: "Save the state as this snapshot.")
+  @Option(help: "Save the state as this snapshot; - is standard output.")
   var file: String?
   @Option(help: "Put back the keys with this prefix; every key is \"\" --all.")
   var prefix: KeyText?
@@ -50,29 +49,24 @@ struct RestoreCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    if let file, access(file, F_OK) == 0 {
-      throw CommandFailure("\(file) exists: name a new file", status: .usage)
+    let destination = try file.map { path throws(CommandFailure) in try Destination(path) }
+    if let destination, let path = destination.path, FileKind.of(path) != .nothing {
+      throw CommandFailure("\(destination.name) exists: name a new file", status: .usage)
     }
-    let state = try read()
-    let store = state.store
-    if at != nil, state.isLast {
-      let end = "the backups end at \(store.appliedTime.utc)"
-      guard prefix == nil else {
-        throw CommandFailure(
-          "\(end), so later writes would be undone too: leave --at out if that is meant, or try "
-            + "kvctl revert; nothing was changed")
-      }
-      Terminal.complain("\(end): later writes are not in them")
-    }
-    var lines = [
-      "\(Figures.counted(store.statistics.keys, "key")) at revision \(store.revision.number), "
-        + "hash \(Figures.hash(store.stateHash)), as of \(store.appliedTime.utc)"
-    ]
+    guard let destination else { return try await checkOrPutBack() }
+    let (target, summary) = try await write(to: destination)
+    _ = try target.finish()
+    let name = destination.path == nil ? "FILE" : destination.name
+    try destination.report([
+      summary, "saved; next: kvctl snapshot restore \(name) --data DIR --members …",
+    ])
+  }
+
+  private func checkOrPutBack() async throws {
+    let store = try await completeState().store
+    var lines = [summary(of: store)]
     if let prefix {
       lines.append(try await putBack(.prefix(prefix.bytes), from: store))
-    } else if let file {
-      try save(state, as: file)
-      lines.append("saved; next: kvctl snapshot restore \(file) --data DIR --members …")
     } else {
       lines.append("nothing was changed: --file saves this state, --prefix puts keys back")
     }
@@ -81,13 +75,47 @@ struct RestoreCommand: AsyncParsableCommand {
     try printer.flush()
   }
 
-  private func read() throws -> Reader.State {
+  /// A function of its own, so that the state is freed before the file is decoded again.
+  private func write(to destination: Destination) async throws -> (SnapshotTarget, String) {
+    let state = try await completeState()
+    let target = try SnapshotTarget(destination, holding: state.store.view(), state.descriptor)
+    return (target, summary(of: state.store))
+  }
+
+  private func summary(of store: Store) -> String {
+    "\(Figures.counted(store.statistics.keys, "key")) at revision \(store.revision.number), "
+      + "hash \(Figures.hash(store.stateHash)), as of \(store.appliedTime.utc)"
+  }
+
+  /// The requested state; throws if the backups do not reach its time.
+  private func completeState() async throws -> Reader.State {
+    let state = try await read()
+    guard let known = state.completeUntil else { return state }
+    let missing = state.missingUntil.map { "the files from then to \($0.utc) are missing" }
+    let epoch = state.hasLaterEpoch ? " of epoch \(state.descriptor.cluster.epoch)" : ""
+    let end = "the backups\(epoch) end at \(known.utc)"
+    guard let at else {
+      if let missing { Terminal.complain("\(end): \(missing)") }
+      return state
+    }
+    // Their last second is known in part: enough to look at, not enough to overwrite keys with.
+    guard prefix == nil, at.time.second == known.second else {
+      let cause = missing ?? "nothing in \(directory) shows that they ran after that"
+      throw CommandFailure(
+        "\(end): \(cause). Choose an earlier time, or leave out --at for the newest state; "
+          + "nothing was changed")
+    }
+    Terminal.complain("\(end): later writes are not in them")
+    return state
+  }
+
+  private func read() async throws -> Reader.State {
     guard FileKind.of(directory) == .directory else {
       throw CommandFailure(
         "\(directory) is no directory; a single snapshot is for kvctl snapshot restore",
         status: .usage)
     }
-    let reader = try Reader(PosixFileSystem(root: directory, access: .readOnly))
+    let reader = try await open()
     do throws(Reader.Fault) {
       return try reader.state(at: at?.time) { name in
         let store = try? SnapshotSource("\(directory)/\(name)").load()
@@ -99,6 +127,27 @@ struct RestoreCommand: AsyncParsableCommand {
     }
   }
 
+  /// Lists the directory. A node that runs has not written its last seconds yet; if those are
+  /// requested, waits for its next heartbeat.
+  private func open() async throws -> Reader {
+    let files = PosixFileSystem(root: directory, access: .readOnly)
+    let reader = try Reader(files)
+    guard let at, let last = reader.lastHeartbeat, last.second <= at.time.second else {
+      return reader
+    }
+    let due = time_t(clamping: last.second + 3) + Backups.Limits.logSeconds
+    guard time(nil) < due else { return reader }
+    Terminal.complain("waiting for the node to back up \(at.time.utc)")
+    // Two heartbeats: the first may be from within the requested second.
+    var (seen, deadline) = (last, due)
+    while seen.second <= at.time.second, time(nil) < deadline {
+      try await Task.sleep(for: .milliseconds(500))
+      guard let next = try Reader(files).lastHeartbeat, next > seen else { continue }
+      (seen, deadline) = (next, due + Backups.Limits.logSeconds)
+    }
+    return try Reader(files)
+  }
+
   private func sentence(_ fault: Reader.Fault) -> String {
     switch fault {
     case .empty: "\(directory) has no snapshot that can be read: name the directory of backup.to"
@@ -107,23 +156,10 @@ struct RestoreCommand: AsyncParsableCommand {
         + "those of one to a directory of their own"
     case .tooEarly(let oldest): "the backups begin at \(oldest.utc): choose a later time"
     case .gap(let after, let until):
-      "the backups lack writes from \(after.utc) \(until.map { "to \($0.utc)" } ?? "on"): choose "
+      "the backups have a gap from \(after.utc) \(until.map { "to \($0.utc)" } ?? "on"): choose "
         + "another time with --at, or add another node's files"
     case .damaged(let name):
       "\(name) is damaged, or of a newer version: take another copy of it, or choose another time"
-    }
-  }
-
-  private func save(_ state: Reader.State, as file: String) throws {
-    let path = FilePath(try LocalCluster.absolute(file))
-    let files = PosixFileSystem(root: path.removingLastComponent().string)
-    do throws(LogFault) {
-      var writer = try SnapshotWriter(
-        files, state.descriptor, isAlone: true, name: path.lastComponent?.string ?? "")
-      for chunk in SnapshotEncoder(state.store.view()) { try writer.append(chunk[...]) }
-      _ = try writer.finish()
-    } catch {
-      throw CommandFailure("cannot write \(file): \(error)")
     }
   }
 
@@ -140,4 +176,8 @@ struct RestoreCommand: AsyncParsableCommand {
     }
     return work.summary
   }
+}
+
+extension LogTime {
+  fileprivate var second: UInt64 { milliseconds / 1000 }
 }

@@ -14,5 +14,10 @@ enum Interruption {
     }
   }
 
+  /// The signals end the process again, for work that may block and leaves nothing to clean up.
+  static func stopWatching() {
+    for number in [SIGINT, SIGTERM] { signal(number, SIG_DFL) }
+  }
+
   static var isRequested: Bool { happened.load(ordering: .relaxed) }
 }

@@ -97,7 +97,7 @@ enum LoginFile {
     let directory = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)])
     _ = mkdir(String(directory[..<(directory.lastIndex(of: "/") ?? directory.startIndex)]), 0o700)
     _ = mkdir(directory, 0o700)
-    try SecretFile.write(text, to: path)
+    try SecretFile.write(text, to: try Destination.regularFile(path))
   }
 }
 

@@ -8,13 +8,14 @@ struct SnapshotSave: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "save", abstract: "Has the leader write a snapshot now, and downloads it.",
     discussion: """
-      Every node cuts its state at the same entry. The file is the leader's own, checked to its \
-      last byte before it gets its name; until then it is FILE.partial. Should the leader fail \
-      meanwhile, the download goes on at another node. Without FILE the snapshot stays where it \
-      is, under snapshots/ of the nodes' data directories.
+      Every node cuts its state at the same entry. The download is verified as by snapshot \
+      verify, which takes as much memory as a node; until then it is FILE.partial. A pipe or a \
+      device gets the snapshot once it is verified, from a temporary file in $TMPDIR. Should the \
+      leader fail meanwhile, the download goes on at another node. Without FILE the snapshot \
+      stays where it is, under snapshots/ of the nodes' data directories.
       """)
 
-  @Argument(help: "Where to save it; a file that is there is replaced.")
+  @Argument(help: "Where to save it; - is standard output. An existing file is replaced.")
   var file: String?
   @Option(
     help: ArgumentHelp("Where to connect, as for the other commands.", valueName: "host:port,…"))
@@ -27,10 +28,12 @@ struct SnapshotSave: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    Interruption.watch()
     let endpoints = try access.resolve(endpoints)
     // Before the snapshot is taken: a FILE that cannot be written costs nobody anything.
-    let target = try file.map { path throws(CommandFailure) in try SnapshotTarget(path) }
+    let destination = try file.map { path throws(CommandFailure) in try Destination(path) }
+    // Not earlier: opening a FIFO waits for its reader, and Ctrl-C must end that.
+    Interruption.watch()
+    let target = try destination.map { place throws(CommandFailure) in try SnapshotTarget(place) }
     do {
       try await save(to: target, from: endpoints)
     } catch {
@@ -55,7 +58,8 @@ struct SnapshotSave: AsyncParsableCommand {
       client, wish, from: sources, to: target, patience: min(timeout.duration, .seconds(60)))
     try await download.run()
     let saved = try target.finish()
-    try tell(saved, seconds: (ContinuousClock.now - start) / .seconds(1))
+    let seconds = (ContinuousClock.now - start) / .seconds(1)
+    try target.destination.report([summary(of: saved, seconds: seconds)])
   }
 
   private func tell(_ wish: SnapshotWish, _ bytes: UInt64?) throws(OutputFault) {
@@ -81,23 +85,17 @@ struct SnapshotSave: AsyncParsableCommand {
     try printer.flush()
   }
 
-  private func tell(
-    _ saved: SnapshotTarget.Saved, seconds: Double
-  ) throws(OutputFault) {
+  private func summary(of saved: SnapshotTarget.Saved, seconds: Double) -> String {
     let position = saved.descriptor.position
-    var printer = Printer()
     switch output.format {
     case .simple, .table:
       let rate = UInt64(Double(saved.size) / max(0.001, seconds))
       let hash = Figures.hash(saved.descriptor.stateHash)
-      try printer.line(
-        "saved revision \(saved.revision.number) (entry \(position.index.number) of term "
-          + "\(position.term.number), state \(hash)): \(Figures.bytes(UInt64(saved.size))) in "
-          + "\(Figures.seconds(seconds)), \(Figures.bytes(rate))/s")
-    case .json:
-      try printer.line(String(decoding: Self.document(saved), as: UTF8.self))
+      return "saved revision \(saved.revision.number) (entry \(position.index.number) of term "
+        + "\(position.term.number), state \(hash)): \(Figures.bytes(UInt64(saved.size))) in "
+        + "\(Figures.seconds(seconds)), \(Figures.bytes(rate))/s"
+    case .json: return String(decoding: Self.document(saved), as: UTF8.self)
     }
-    try printer.flush()
   }
 
   private static func document(_ saved: SnapshotTarget.Saved) -> [UInt8] {

@@ -24,6 +24,11 @@ struct SnapshotSource {
     guard FileKind.of(absolute.string) != .directory else {
       throw CommandFailure("\(path) is a directory: name a snapshot in it", status: .usage)
     }
+    let kind = FileKind.of(absolute.string)
+    guard kind != .stream, kind != .nothing || path != "-" else {
+      throw CommandFailure(
+        "\(path) is not a regular file: write the snapshot to one first", status: .usage)
+    }
     name = absolute.lastComponent?.string ?? ""
     files = PosixFileSystem(
       root: absolute.removingLastComponent().string, access: .readOnly)

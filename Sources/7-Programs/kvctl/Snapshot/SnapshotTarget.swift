@@ -1,12 +1,14 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import Glibc
 internal import KeyValueStore
 internal import PosixStorage
 internal import RaftTypes
 internal import SystemPackage
 internal import WriteAheadLog
 
-/// The file that a snapshot is saved to: FILE.partial until it is whole, checked and durable.
+/// A snapshot on its way to a destination, which gets it only once it is complete and verified.
+/// Until then it is in a staging file: FILE.partial, or a temporary file for a stream.
 struct SnapshotTarget {
   struct Saved {
     let descriptor: SnapshotDescriptor
@@ -14,79 +16,145 @@ struct SnapshotTarget {
     let size: Int
   }
 
-  private let path: String
+  let destination: Destination
+  private let staging: String
   private let files: PosixFileSystem
+  /// The staging file's name in `files`.
   private let name: String
   private let file: PosixFile
+  /// Another save to the same FILE replaces the staging file, which is not ours then.
+  private let inode: ino_t?
 
-  private var partial: String { name + ".partial" }
+  /// Makes an empty staging file, for `write`.
+  init(_ destination: Destination) throws(CommandFailure) {
+    try self.init(destination) { files, name in try files.create(name) }
+  }
 
-  /// Makes FILE.partial anew.
-  init(_ path: String) throws(CommandFailure) {
-    self.path = path
-    let absolute = FilePath(try LocalCluster.absolute(path))
-    let folder = absolute.removingLastComponent().string
-    guard FileKind.of(folder) == .directory else {
-      throw CommandFailure(
-        "cannot write \(path): there is no directory \(folder)", status: .usage)
+  /// Makes a staging file with this state.
+  init(
+    _ destination: Destination, holding state: StoreView, _ descriptor: SnapshotDescriptor
+  ) throws(CommandFailure) {
+    try self.init(destination) { files, name in
+      var writer = try SnapshotWriter(files, descriptor, isAlone: true, name: name)
+      for chunk in SnapshotEncoder(state) { try writer.append(chunk[...]) }
+      _ = try writer.finish()
+      return try files.open(name)
     }
-    guard FileKind.of(absolute.string) != .directory else {
-      throw CommandFailure(
-        "\(path) is a directory: name a file in it, as \(path)/quoin.snapshot", status: .usage)
-    }
-    name = absolute.lastComponent?.string ?? ""
-    files = PosixFileSystem(root: folder)
-    do throws(FileFault) {
-      if try files.list("").contains(name + ".partial") { try files.remove(name + ".partial") }
-      file = try files.create(name + ".partial")
+  }
+
+  private init(
+    _ destination: Destination, make: (PosixFileSystem, String) throws -> PosixFile
+  ) throws(CommandFailure) {
+    let path = FilePath((destination.path ?? Self.temporaryPath()) + ".partial")
+    self.destination = destination
+    staging = try LocalCluster.absolute(path.string)
+    files = PosixFileSystem(root: FilePath(staging).removingLastComponent().string)
+    name = path.lastComponent?.string ?? ""
+    unlink(staging)
+    do {
+      file = try make(files, name)
     } catch {
-      throw CommandFailure("cannot write \(path).partial: \(error)")
+      throw Self.failure(error, staging, destination)
     }
+    inode = Self.inode(of: staging)
   }
 
   func write(_ bytes: Bytes, at offset: UInt64) throws(CommandFailure) {
     do throws(FileFault) {
       try file.write(bytes, at: Int(clamping: offset))
     } catch {
-      throw CommandFailure("cannot write \(path).partial: \(error)")
+      throw Self.failure(error, staging, destination)
     }
   }
 
-  /// Gives up: removes what was written.
-  func cancel() { try? files.remove(partial) }
+  /// Removes the staging file.
+  func cancel() {
+    if isOwn { unlink(staging) }
+  }
 
-  /// Checks every byte, and gives the file its name, durably.
+  /// Checks every byte, decodes the state, and delivers the snapshot, durably.
   func finish() throws(CommandFailure) -> Saved {
-    do throws(LogFault) {
-      let saved = try check()
-      do throws(FileFault) {
-        try file.sync()
-        try files.rename(partial, to: name)
-        try files.syncDirectory("")
-      } catch {
-        throw LogFault.file(error)
-      }
-      return saved
+    defer { cancel() }
+    let verified = Result { () throws(CommandFailure) in try verify() }
+    guard isOwn else {
+      throw CommandFailure(
+        "\(staging) was removed or replaced: does another save write \(destination.name)?")
+    }
+    let saved = try verified.get()
+    guard !Interruption.isRequested else { throw CommandFailure("interrupted") }
+    if let path = destination.path { try rename(to: path) } else { try stream(saved.size) }
+    return saved
+  }
+
+  private func verify() throws(CommandFailure) -> Saved {
+    let source: SnapshotSource
+    do {
+      source = try SnapshotSource(staging)
     } catch {
-      if case .damaged = error { cancel() }
-      throw SnapshotSource.failure(error, path)
+      throw CommandFailure("nothing was saved: \(error.message)")
+    }
+    do throws(LogFault) {
+      try source.check()
+      return Saved(
+        descriptor: source.descriptor, revision: try source.load().revision, size: source.size)
+    } catch {
+      let finding = if case .damaged(let damage) = error { damage.finding } else { "\(error)" }
+      throw CommandFailure(
+        "nothing was saved, because the snapshot could not be restored: \(finding); try again, "
+          + "with the kvctl of the nodes' version")
     }
   }
 
-  private func check() throws(LogFault) -> Saved {
-    var reader = try SnapshotReader(files, path: partial)
-    try reader.verify()
-    // The first chunks tell the revision; the node has checked the state when it wrote it.
-    var decoder = SnapshotDecoder()
-    while decoder.revision == nil, let chunk = try reader.next() {
-      do throws(SnapshotFault) {
-        try decoder.consume(chunk[...])
-      } catch {
-        throw .damaged(Damage(path: partial, offset: 0, finding: "\(error)"))
-      }
+  private func rename(to path: String) throws(CommandFailure) {
+    do throws(FileFault) {
+      try file.sync()
+      try files.rename(name, to: FilePath(path).lastComponent?.string ?? "")
+      try files.syncDirectory("")
+    } catch {
+      throw Self.failure(error, path, destination)
     }
-    return Saved(
-      descriptor: reader.descriptor, revision: decoder.revision ?? Revision(0),
-      size: reader.size)
+  }
+
+  private func stream(_ size: Int) throws(CommandFailure) {
+    // A reader may stall for ever. The open file needs no name, so a signal leaves nothing behind.
+    cancel()
+    Interruption.stopWatching()
+    for offset in stride(from: 0, to: size, by: Limits.copiedBytes) {
+      let chunk: [UInt8]
+      do throws(FileFault) {
+        chunk = try file.read(Limits.copiedBytes, at: offset)
+      } catch {
+        throw CommandFailure("cannot read \(error); \(destination.name) is incomplete")
+      }
+      try destination.write(chunk)
+    }
+    try destination.sync()
+  }
+
+  private var isOwn: Bool { Self.inode(of: staging) == inode }
+
+  private static func inode(of path: String) -> ino_t? {
+    var status = stat()
+    return lstat(path, &status) == 0 ? status.st_ino : nil
+  }
+
+  private static func temporaryPath() -> String {
+    let folder = getenv("TMPDIR").map { String(cString: $0) } ?? ""
+    let suffix = String(UInt64.random(in: .min ... .max), radix: 16)
+    return "\(folder.isEmpty ? "/tmp" : folder)/kvctl-snapshot-\(suffix)"
+  }
+
+  private static func failure(
+    _ error: any Error, _ path: String, _ destination: Destination
+  ) -> CommandFailure {
+    let cause: Errno? =
+      switch (error as? FileFault).map(LogFault.file) ?? error as? LogFault {
+      case .diskFull, .file(.noSpace): .noSpace
+      case .file(.notFound): .noSuchFileOrDirectory
+      case .file(.io(_, _, let code)): Errno(rawValue: code)
+      case _: nil
+      }
+    let hint = destination.path == nil ? "; set TMPDIR to a directory with room for it" : ""
+    return CommandFailure("cannot write \(path): \(cause?.description ?? "\(error)")\(hint)")
   }
 }

@@ -4,11 +4,14 @@ internal import Glibc
 enum FileKind {
   case nothing
   case directory
+  /// A FIFO, a socket or a device.
+  case stream
   case other
 
   static func of(_ path: String) -> FileKind {
     var status = stat()
     guard stat(path, &status) == 0 else { return .nothing }
-    return status.st_mode & S_IFMT == S_IFDIR ? .directory : .other
+    let type = status.st_mode & S_IFMT
+    return type == S_IFDIR ? .directory : type == S_IFREG ? .other : .stream
   }
 }

@@ -24,8 +24,9 @@ extension ClientGateway {
       "When this node last saved a snapshot as a backup, or gave one away, since 1970; 0: never.",
       max(Double(backupTime), Double(backups?.made ?? 0)))
     page.gauge(
-      "quoin_backup_failing", "1 while this node cannot write or copy its backups.",
-      backups?.fault == nil ? 0 : 1)
+      "quoin_backup_failing",
+      "1 while this node's backups are not restorable, not up to date, or not copied.",
+      backups?.failure == nil ? 0 : 1)
     page.gauge(
       "quoin_certificate_end_timestamp_seconds",
       "When the first certificate that this node needs ends, since 1970; 0: it has none.",

@@ -107,10 +107,13 @@ final class Node: RunningNode {
     gateway.snapshots = snapshots
     gateway.security = security
     if let settings = configuration.backups {
-      let backups = NodeBackups(settings, disk.recovery.identity, on: loop, log: log)
+      let backups = NodeBackups(
+        settings, disk.recovery.identity, memoryLimit: memory.limitInForce, on: loop, log: log)
+      backups.gateway = gateway
       backups.state = { [weak replica] in replica?.replica.backup }
-      backups.tell = { [weak replica] in replica?.offer(.backupFault($0)) }
+      backups.failureChanged = { [weak replica] in replica?.offer(.backupFault($0)) }
       replica.followEntries = backups.take
+      replica.didQuarantine = backups.distrust
       gateway.backups = backups
     }
     gateway.audit = configuration.auditFile.map { AuditLog($0, log: log) }
@@ -129,7 +132,7 @@ final class Node: RunningNode {
       self.replica.start()
       self.door.start(self.gateway)
       self.watchMemory()
-      self.gateway.backups?.look()
+      self.gateway.backups?.tick()
       self.snapshots.startScrubbing()
       self.relocation?.start()
       self.log.notice(
@@ -176,8 +179,7 @@ final class Node: RunningNode {
     return server.drain(within: .seconds(1)).assumeIsolated().flatMap {
       self.hub.close()
     }.flatMap {
-      self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
-    }.flatMap {
+      let backedUp = self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
       // The others know that this node is gone, so what follows delays nobody. The log comes first,
       // because a snapshot must not be ahead of it.
       let written = self.loop.makePromise(of: Void.self)
@@ -185,7 +187,7 @@ final class Node: RunningNode {
       let snapshots = self.snapshots
       self.scans.stop()
       self.storage.stop { snapshots.stop(writing: last) { written.succeed() } }
-      return written.futureResult
+      return written.futureResult.flatMap { backedUp }
     }.nonisolated()
   }
 }

@@ -100,7 +100,7 @@ final class NodeDoor {
 }
 
 /// Hears one answer.
-private final class Listener: ReplyReceiver {
+final class Listener: ReplyReceiver {
   private let then: (ClientReply) -> Void
 
   init(_ then: @escaping (ClientReply) -> Void) { self.then = then }

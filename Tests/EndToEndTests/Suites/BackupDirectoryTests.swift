@@ -1,0 +1,97 @@
+import Glibc
+import KeyValueClient
+import Testing
+
+extension EndToEnd {
+  @Suite("Backup directories")
+  struct BackupDirectoryTests {
+    /// Starts node 1 with backups, and waits for the first snapshot.
+    private func start(_ cluster: Cluster, command: String? = nil) async throws -> String {
+      let (backups, program) = (cluster.folder.path + "/backups", cluster.folder.path + "/program")
+      var flags = ["--backup-to", backups]
+      if let command {
+        try Folder.write(
+          Array("#!/bin/sh\ncd \(cluster.folder.path)\n\(command)\n".utf8), to: program)
+        chmod(program, 0o755)
+        flags += ["--backup-command", program]
+      }
+      try await cluster.create()
+      try cluster.start(1, flags)
+      try await cluster.serves()
+      _ = try await eventually("there is a snapshot") {
+        Folder.names(in: backups).first { $0.hasSuffix(".snapshot") }
+      }
+      return backups
+    }
+
+    private func wait(untilSecond second: time_t) async throws {
+      _ = try await eventually("it is second \(second)") { time(nil) >= second ? true : nil }
+    }
+
+    /// As `--at` takes it.
+    private func text(_ second: time_t) -> String {
+      var (second, date, buffer) = (second, tm(), [CChar](repeating: 0, count: 32))
+      gmtime_r(&second, &date)
+      let length = strftime(&buffer, buffer.count, "%F %TZ", &date)
+      return String(decoding: buffer[..<length].map { UInt8($0) }, as: UTF8.self)
+    }
+
+    @Test("a clean stop copies the last entries, though the command hangs and then fails once")
+    func lastCopy() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        _ = try await start(
+          cluster,
+          command: "mkdir hung && exec sleep 60\nmkdir failed && exit 1\ncp -r \"$1\"/. copy")
+        _ = try await eventually("the command runs") {
+          Folder.names(in: cluster.folder.path).first { $0 == "hung" }
+        }
+        try await cluster.client.put("last", "x")
+        #expect(try await cluster.stop(1) == .exit(0))
+        let restored = try await cluster.kvctl(["restore", cluster.folder.path + "/copy"])
+        #expect(restored.output.hasPrefix("1 key at"), "\(restored.errors)")
+      }
+    }
+
+    @Test("a directory that was replaced is restorable after a clean stop, into a pipe too")
+    func replaced() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let backups = try await start(cluster)
+        try await cluster.client.put("a", "1")
+        try #require(rename(backups, backups + ".old") == 0 && mkdir(backups, 0o700) == 0)
+        try await cluster.client.put("b", "2")
+        #expect(try await cluster.stop(1) == .exit(0))
+        let kvctl = try #require(Programs.found).kvctl
+        let script = "\(kvctl) restore backups --file - | cat >got; \(kvctl) snapshot verify got"
+        let run = try await cluster.run(
+          "/bin/bash", ["-eo", "pipefail", "-c", "cd \(cluster.folder.path); \(script)"])
+        #expect(run.code == 0 && run.output.contains(" 2 keys "), "\(run.errors)")
+      }
+    }
+
+    @Test("a time after the last write restores if backups ran then, and is refused if not")
+    func idle() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let backups = try await start(cluster)
+        try await cluster.client.put("a", "old")
+        let quiet = time(nil) + 1
+        try await wait(untilSecond: quiet + 3)
+        #expect(try await cluster.stop(1) == .exit(0))
+        try cluster.start(1)
+        try await cluster.serves()
+        try await cluster.client.put("a", "new")
+        let done = try await cluster.ctl("restore", backups, "--at", text(quiet), "--prefix", "a")
+        #expect(done.code == 0 && done.errors.isEmpty, "\(done.errors)")
+        #expect(try await cluster.client.get("a")?.valueText == "old")
+
+        // As in a directory of a release, which has no heartbeats.
+        for name in Folder.names(in: backups) where name.hasSuffix(".heartbeat") {
+          unlink("\(backups)/\(name)")
+        }
+        for mode in [[], ["--prefix", "a"] + cluster.connection] {
+          let refused = try await cluster.kvctl(["restore", backups, "--at", "now"] + mode)
+          #expect(refused.code == 1 && refused.errors.contains("the backups end at"))
+        }
+      }
+    }
+  }
+}
