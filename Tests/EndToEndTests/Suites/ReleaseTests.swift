@@ -1,134 +1,196 @@
-import Glibc
 import KeyValueClient
 import RaftTypes
 import Testing
 
 extension EndToEnd {
-  @Suite(
-    "What the first release promised", .enabled(if: Release.found != nil, Release.remedy))
-  struct ReleaseTests {
-    @Test("programs and scripts written against it get the answers that they know")
-    func answers() async throws {
-      let contract = try Contract(try #require(Release.found))
-      try await Cluster.use(starting: false) { cluster in
-        let made = try await cluster.kvctl([
-          "cluster", "init", "--data", cluster.data, "--host", cluster.host, "--vip", "none",
-          "--nodes", "3",
-        ])
-        try #require(made.code == 0, "\(made.errors)")
-        for id in cluster.ids { try cluster.start(id) }
-        let run = ContractRun(cluster: cluster, node: Int(try await cluster.leader()))
-        for step in contract.steps {
-          let breaks = try await run.breaks(step)
-          #expect(breaks.isEmpty, "\(step)")
-        }
-        #expect(contract.steps.count > 80)
-      }
-    }
+  @Suite("Compatibility with releases")
+  enum ReleaseTests {}
+}
 
-    @Test("its data opens whole, with its history, and so does its snapshot")
+extension EndToEnd.ReleaseTests {
+  @Suite("67a7e5d, level 1", .enabled(if: Release.first.isPresent, Release.first.remedy))
+  struct First {
+    private let release = Release.first
+
+    @Test("programs and scripts written against it get the responses that they know")
+    func contract() async throws { try await release.checkContract(steps: 84) }
+
+    @Test("its data opens whole, with its history")
     func data() async throws {
-      let release = try #require(Release.found)
       try await Cluster.use(starting: false) { cluster in
-        try await release.unpackData(into: cluster.data)
-        // The members had other addresses then.
-        let members = cluster.ids.map { "\($0)=\(cluster.peer($0))/\(cluster.endpoint($0))" }
-        for id in cluster.ids {
-          let directory = cluster.directory(id)
-          let moved = try await cluster.kvctl([
-            "recover", "address", directory, "--members", members.joined(separator: ","),
-          ])
-          try #require(moved.code == 0, "\(moved.errors)")
-          try cluster.start(
-            id,
-            [
-              "--node-data", directory, "--listen-client", "\(cluster.endpoint(id))",
-              "--listen-peer", "\(cluster.peer(id))",
-            ])
-        }
-        try await cluster.serves()
-        let expected = try await release.unpack("expected-ls.txt", into: cluster.folder.path)
-        let all = try await cluster.ctl("ls", "--values")
-        #expect(all.output == Folder.text(expected), "\(all.errors)")
+        try await release.openData(in: cluster)
         let old = try await cluster.ctl("get", "app/config/1", "--revision", "45")
         #expect(old.output == "third", "\(old.errors)")
         #expect(try await cluster.client.put("after", "x").revision == Revision(3081))
         try await cluster.converges()
-        let saved = try await cluster.kvctl([
-          "snapshot", "verify", release.folder + "/before.snap",
-        ])
-        #expect(saved.code == 0, "\(saved.output)\(saved.errors)")
       }
     }
 
-    @Test("a running cluster of it is upgraded node by node, and back, and nobody notices")
+    @Test("its snapshot restores")
+    func snapshot() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        try await cluster.restore(release.folder + "/before.snap")
+        #expect(try await cluster.ctl("ls", "--count").output == "3043\n")
+      }
+    }
+
+    @Test("a rolling upgrade, a rollback and a second upgrade fail no request")
     func upgrade() async throws {
-      let release = try #require(Release.found)
       try await Cluster.use(starting: false) { cluster in
-        let kvnode = try await release.unpack("kvnode", into: cluster.folder.path)
-        let kvctl = try await release.unpack("kvctl", into: cluster.folder.path)
-        let made = try await cluster.run(kvctl, ["cluster", "init"] + cluster.layout)
-        try #require(made.code == 0, "\(made.errors)")
-        for id in cluster.ids { try cluster.start(id, program: kvnode) }
-        try await cluster.serves()
-        let address = cluster.client(at: cluster.vip)
-        let notes = try await Writers.during(
-          [address, address, address], prefix: "u", ifUnknown: .sendAgain
-        ) { writers in
-          for program in [nil, kvnode, nil] {
-            try await turn(cluster, to: program, under: writers)
-          }
+        let upgrade = try await RollingUpgrade(cluster, from: release)
+        try upgrade.start()
+        try await upgrade.upgradeAndRollBack(writer: cluster.client(at: cluster.vip))
+        try await upgrade.raiseLevel(from: .first)
+        let watch = try RawConnection(cluster.vip)
+        try watch.send("GET /v1/watch?prefix=job HTTP/1.0\r\nHost: localhost\r\n\r\n")
+        let lease = try RawConnection(cluster.vip)
+        let wish = #"{"ttl":"10s"}"#
+        let head = "Host: localhost\r\nContent-Length: \(wish.utf8.count)\r\n\r\n"
+        try lease.send("POST /v1/leases HTTP/1.1\r\n\(head)\(wish)")
+        let granted = try #require(try lease.reply())
+        let number = try #require(Document(granted.text)["lease"], "\(granted.text)")
+        try lease.send(
+          "PUT /v1/kv/job?lease=\(number) HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"
+        )
+        #expect(try lease.reply()?.status == 200)
+        try lease.send("DELETE /v1/leases/\(number) HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        #expect(try lease.reply()?.status == 200)
+        #expect(try await cluster.client.get("job") == nil)
+        let seen = try watch.readText { $0.contains(#""type":"delete""#) }
+        #expect(seen.contains(#""type":"put""#))
+      }
+    }
+  }
+
+  @Suite("d29a9eb, level 3", .enabled(if: Release.second.isPresent, Release.second.remedy))
+  struct Second {
+    private let release = Release.second
+    private let root = Cluster.Login(user: "root", password: "example")
+
+    @Test("programs and scripts written against it get the responses that they know")
+    func contract() async throws { try await release.checkContract(steps: 145) }
+
+    @Test("its data opens whole: keys, history, users, roles, leases, locks, service addresses")
+    func data() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        cluster.logIn(root)
+        try await release.openData(in: cluster)
+        try await expectObjects(["early", "late"], in: cluster)
+        for (key, revision) in [("early-config", "1502"), ("late-config", "3008")] {
+          let old = try await cluster.ctl("get", key, "--revision", revision)
+          #expect(old.output == "first", "\(old.errors)")
         }
-        #expect(notes.errors.isEmpty, "requests that failed for good: \(notes.errors)")
-        try await notes.hold(on: cluster, prefix: "u")
-        try await cluster.converges()
-        try await raise(cluster)
-        // There is no way back from here, and the old program says so and harms nothing.
-        #expect(try await cluster.stop(1) == .exit(0))
-        try cluster.start(1, program: kvnode)
-        #expect(try await cluster.process(1).waitUntilEnded() == .exit(1))
-        try cluster.start(1)
+        #expect(try await cluster.client.put("after", "x").revision == Revision(3014))
+        #expect(try await cluster.client.status().level == Level(3))
         try await cluster.converges()
       }
     }
 
-    /// Replaces the program of every node, the leader's last.
-    private func turn(
-      _ cluster: Cluster, to program: String?, under writers: Writers
-    ) async throws {
-      let leader = try await cluster.leader()
-      for id in cluster.ids.filter({ $0 != leader }) + [leader] {
-        #expect(try await cluster.stop(id) == .exit(0))
-        try await writers.progress(by: 20)
-        try cluster.start(id, program: program)
-        _ = try await eventually("one more may fail again") { () -> Bool? in
-          let status = try? await cluster.client.status()
-          return status?.canLose == 1 && status?.nodes.allSatisfy(\.reachable) == true ? true : nil
-        }
-        try await writers.progress(by: 20)
+    @Test("its snapshot restores")
+    func snapshot() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        try await cluster.restore(release.folder + "/before.snap")
+        // It was taken before authentication was enabled.
+        try await cluster.client.changeRights(
+          .post, "/v1/auth/enable", Array(#"{"password":"example"}"#.utf8))
+        cluster.logIn(root)
+        #expect(try await cluster.ctl("ls", "--count").output == "1393\n")
+        try await expectObjects(["early"], in: cluster)
       }
     }
 
-    /// Raises the level, and uses what it brings.
-    private func raise(_ cluster: Cluster) async throws {
-      let upgraded = try await cluster.ctl("cluster", "upgrade")
-      #expect(upgraded.output == "the cluster is on \(Level.newest)\n", "\(upgraded.errors)")
-      let watch = try RawConnection(cluster.vip)
-      try watch.send("GET /v1/watch?prefix=job HTTP/1.0\r\nHost: localhost\r\n\r\n")
-      let lease = try RawConnection(cluster.vip)
-      let wish = #"{"ttl":"10s"}"#
-      let head = "Host: localhost\r\nContent-Length: \(wish.utf8.count)\r\n\r\n"
-      try lease.send("POST /v1/leases HTTP/1.1\r\n\(head)\(wish)")
-      let granted = try #require(try lease.reply())
-      let number = try #require(Document(granted.text)["lease"], "\(granted.text)")
-      try lease.send(
-        "PUT /v1/kv/job?lease=\(number) HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx")
-      #expect(try lease.reply()?.status == 200)
-      try lease.send("DELETE /v1/leases/\(number) HTTP/1.1\r\nHost: localhost\r\n\r\n")
-      #expect(try lease.reply()?.status == 200)
-      #expect(try await cluster.client.get("job") == nil)
-      let seen = try watch.readText { $0.contains(#""type":"delete""#) }
-      #expect(seen.contains(#""type":"put""#))
+    @Test("its backup directory restores, to its end and to a point in time")
+    func backups() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let folder = cluster.folder.path
+        try await release.unpackData(into: folder + "/old")
+        let restore = ["restore", folder + "/old/backups"]
+        let then = try await cluster.kvctl(restore + ["--at", "2026-12-25 11:36:53Z"])
+        #expect(then.output.contains("as of 2026-12-25 11:36:53 UTC"), "\(then.errors)")
+        let newest = try await cluster.kvctl(restore + ["--file", folder + "/newest"])
+        #expect(newest.output.hasPrefix("2,785 keys at revision 3013,"), "\(newest.errors)")
+        cluster.logIn(root)
+        try await cluster.restore(folder + "/newest")
+        try await release.expectKeys(in: cluster)
+        try await expectObjects(["early", "late"], in: cluster)
+      }
+    }
+
+    @Test("a rolling upgrade and a rollback with TLS and authentication fail no request")
+    func upgrade() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        let (backups, saved) = (cluster.folder.path + "/backups", cluster.folder.path + "/saved")
+        let upgrade = try await RollingUpgrade(
+          cluster, from: release, creating: ["--secure"], flags: [2: ["--backup-to", backups]])
+        let writer = try await secure(upgrade)
+        try await upgrade.upgradeAndRollBack(writer: writer)
+
+        // Until the level is raised, the released kvctl reads what both versions have written.
+        #expect(try await cluster.ctl("snapshot", "save", saved).code == 0)
+        let verified = try await cluster.run(upgrade.kvctl, ["snapshot", "verify", saved])
+        #expect(verified.code == 0, "\(verified.errors)")
+        let last = try await cluster.client.put("last", "x").revision
+        try await cluster.converges()
+        try await upgrade.restart(2, as: nil)
+        let restored = try await cluster.run(upgrade.kvctl, ["restore", backups])
+        #expect(restored.output.contains("at revision \(last.number),"), "\(restored.errors)")
+
+        try await upgrade.raiseLevel(from: Level(3))
+        try await writer.put("u-after", "x")
+        let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
+        #expect(denied?.code == .permissionDenied)
+      }
+    }
+
+    /// Starts the released cluster and enables authentication.
+    /// - Returns: a client of a user who may use the keys of the writers, and no others.
+    private func secure(_ upgrade: RollingUpgrade) async throws -> KeyValueClient {
+      let cluster = upgrade.cluster
+      let authority = Folder.text(cluster.directory(1) + "/tls/authority.pem")
+      let admin = try cluster.encryptedClient()
+      try upgrade.start()
+      for (path, body) in [
+        ("/v1/roles", #"{"name":"app"}"#),
+        ("/v1/roles/app/permit", #"{"prefix":"u","access":"readwrite"}"#),
+        ("/v1/users", #"{"name":"app","password":"example","roles":["app"]}"#),
+        ("/v1/auth/enable", #"{"password":"example"}"#),
+      ] {
+        try await admin.changeRights(.post, path, Array(body.utf8))
+      }
+      cluster.logIn(Cluster.Login(user: "app", password: "example", authority: authority))
+      let writer = cluster.client
+      cluster.logIn(Cluster.Login(user: "root", password: "example", authority: authority))
+      return writer
+    }
+
+    /// The release's data has one of each object in the snapshot, "early", and one that is only in
+    /// the log, "late".
+    private func expectObjects(_ names: [String], in cluster: Cluster) async throws {
+      let lines = names.map { $0 + "\n" }.joined()
+      #expect(try await cluster.ctl("role", "ls").output == lines)
+      #expect(try await cluster.ctl("user", "ls").output == lines + "root\n")
+      let leases = try await cluster.ctl("lease", "ls").output.split(separator: "\n")
+      #expect(leases == ["3011", "3014", "6047", "6050"].prefix(2 * names.count).map { $0[...] })
+      let addresses = try await cluster.ctl("address", "ls", "-o", "json").output
+      let facts = [("10.77.0.101", 3011, 1506), ("10.77.0.102", 6047, 3012)]
+      for (name, (address, lease, token)) in zip(names, facts) {
+        #expect(addresses.contains(#""address":"\#(address)","name":"\#(name)""#))
+        #expect(try await cluster.client.get("\(name)-leased")?.lease?.number == UInt64(lease))
+        #expect(try await cluster.client.get("\(name)-config")?.version == 2)
+        let connection = try RawConnection(cluster.endpoint(1))
+        // root:example
+        try connection.send(
+          "GET /v1/locks/\(name)-lock HTTP/1.1\r\nHost: localhost\r\n"
+            + "Authorization: Basic cm9vdDpleGFtcGxl\r\n\r\n")
+        #expect(try connection.reply()?.text.contains(#""token":\#(token),"#) == true)
+        cluster.logIn(Cluster.Login(user: name, password: "example"))
+        #expect(try await cluster.client.get("\(name)/1")?.valueText == "value 1 grüße")
+        let denied = await #expect(throws: ClientError.self) {
+          try await cluster.client.put("\(name)/1", "x")
+        }
+        #expect(denied?.code == .permissionDenied)
+        cluster.logIn(root)
+      }
     }
   }
 }

@@ -26,6 +26,7 @@ extension Cluster {
   /// Where kvctl finds this cluster.
   var connection: [String] {
     ["--endpoints", endpoints.map(\.description).joined(separator: ",")]
+      + (login.map { ["--user", "\($0.user):\($0.password)"] } ?? [])
   }
 
   /// Runs kvnode, which is expected to end by itself.

@@ -12,11 +12,20 @@ final class Cluster: Sendable {
   let host: String
   let vip: Endpoint
   /// Asks the virtual address first, then the nodes.
-  let client: KeyValueClient
+  var client: KeyValueClient { session.withLock { $0.client } }
+  private let session: Mutex<(client: KeyValueClient, login: Login?)>
   private let running = Mutex<[Int: ChildProcess]>([:])
   private let runs = Atomic<Int>(0)
 
   private let block: String
+
+  /// How clients get into a cluster with authentication enabled.
+  struct Login {
+    let user: String
+    let password: String
+    /// The CA's certificate; nil: no TLS.
+    var authority: String?
+  }
 
   private init(_ count: Int, at block: String? = nil) throws {
     self.count = count
@@ -27,7 +36,8 @@ final class Cluster: Sendable {
     host = block + ".1"
     vip = Endpoint(host: block + ".100", port: 7379)
     let nodes = (1...UInt16(count)).map { Endpoint(host: block + ".1", port: 7380 + $0) }
-    client = KeyValueClient(ClientConfiguration(endpoints: [vip] + nodes, deadline: .seconds(10)))
+    let configuration = ClientConfiguration(endpoints: [vip] + nodes, deadline: .seconds(10))
+    session = Mutex((KeyValueClient(configuration), nil))
   }
 
   /// Runs `body` on a new cluster, started and serving unless told otherwise; ends its processes
@@ -77,8 +87,29 @@ final class Cluster: Sendable {
     at endpoints: Endpoint..., deadline: Duration = .seconds(10),
     replyTimeout: Duration = .seconds(2)
   ) -> KeyValueClient {
-    KeyValueClient(
-      ClientConfiguration(endpoints: endpoints, deadline: deadline, replyTimeout: replyTimeout))
+    Self.client(
+      ClientConfiguration(endpoints: endpoints, deadline: deadline, replyTimeout: replyTimeout),
+      login)
+  }
+
+  var login: Login? { session.withLock { $0.login } }
+
+  /// From now on `client`, new clients and `ctl` authenticate so.
+  func logIn(_ login: Login) {
+    let client = Self.client(
+      ClientConfiguration(endpoints: endpoints, deadline: .seconds(10)), login)
+    session.withLock { $0 = (client, login) }
+  }
+
+  private static func client(_ plain: ClientConfiguration, _ login: Login?) -> KeyValueClient {
+    guard let login else { return KeyValueClient(plain) }
+    var configuration = plain
+    configuration.credentials = .password(user: login.user, password: login.password)
+    configuration.encryption.authority = login.authority
+    for index in plain.endpoints.indices {
+      configuration.endpoints[index].isSecure = login.authority != nil
+    }
+    return KeyValueClient(configuration)
   }
 
   /// Formats the directories.

@@ -8,15 +8,25 @@ import Testing
 struct ContractRun {
   let cluster: Cluster
   let node: Int
+  /// What `@lease`, `@token` and `@id` in a step stand for: the last such value of a response.
+  var received: [String: String] = [:]
 
-  func breaks(_ step: Contract.Step) async throws -> [String] {
+  mutating func breaks(_ step: Contract.Step) async throws -> [String] {
     if step.isCommand { return try await command(step) }
     let method = try #require(step.words[0].word)
-    let path = try #require(step.words[1].word)
+    let path = fill(try #require(step.words[1].word))
     let connection = try RawConnection(cluster.endpoint(node))
-    try connection.send(Self.request(method, path, step.words[2].map ?? [], step.words[3]))
-    let reply = try #require(try connection.reply(hasBody: method != "HEAD"))
     let old = step.answer
+    // A stream of HTTP/1.0 is not chunked, and ends with its connection.
+    let version = old["lines"] == nil ? "1.1" : "1.0"
+    try connection.send(
+      request("\(method) \(path) HTTP/\(version)", step.words[2].map ?? [], step.words[3]))
+    let reply = try #require(try connection.reply(hasBody: method != "HEAD"))
+    if method == "POST", reply.status < 300, let document = try? HistoryValue(json: reply.body) {
+      for name in ["lease", "token", "id"] {
+        if let value = document[name] { received[name] = value.word ?? value.description }
+      }
+    }
     var found = Contract.breaks(old["status"], .integer(Int64(reply.status)), at: "status")
     for header in old["headers"]?.map ?? [] {
       let name = header.key.word ?? ""
@@ -26,6 +36,11 @@ struct ContractRun {
     }
     if let document = old["json"] {
       found += Contract.breaks(document, try HistoryValue(json: reply.body), at: "the body")
+    }
+    if let lines = old["lines"] {
+      let now = try connection.readText { _ in false }.split(separator: "\n")
+      found += Contract.breaks(
+        lines, .list(try now.map { try HistoryValue(json: Array($0.utf8)) }), at: "the stream")
     }
     if let text = old["body"]?.word, Array(text.utf8) != reply.body {
       found.append("the body was \(text), is \(reply.text)")
@@ -38,7 +53,9 @@ struct ContractRun {
     let input = "\(cluster.folder.path)/input\(cluster.nextRun())"
     try Folder.write(Array((step.words[2].word ?? "").utf8), to: input)
     let door = ["--endpoints", cluster.endpoint(node).description]
-    let run = try await cluster.kvctl(step.arguments + door, input: input)
+    var arguments = step.arguments
+    arguments.insert(contentsOf: door, at: arguments.firstIndex(of: "--") ?? arguments.endIndex)
+    let run = try await cluster.kvctl(arguments, input: input)
     let old = step.answer
     var found = Contract.breaks(old["exit"], .integer(Int64(run.code)), at: "exit status")
     if let document = old["json"] {
@@ -53,13 +70,19 @@ struct ContractRun {
     return found
   }
 
-  private static func request(
-    _ method: String, _ path: String, _ headers: [HistoryValue.Entry], _ body: HistoryValue
+  private func fill(_ text: String) -> String {
+    received.reduce(text) { $0.replacing("@\($1.key)", with: $1.value) }
+  }
+
+  private func request(
+    _ line: String, _ headers: [HistoryValue.Entry], _ body: HistoryValue
   ) -> [UInt8] {
-    var text = "\(method) \(path) HTTP/1.1\r\nHost: localhost\r\n"
-    for header in headers { text += "\(header.key.word ?? ""): \(header.value.word ?? "")\r\n" }
+    var text = "\(line)\r\nHost: localhost\r\n"
+    for header in headers {
+      text += "\(header.key.word ?? ""): \(fill(header.value.word ?? ""))\r\n"
+    }
     guard body != .null else { return Array("\(text)\r\n".utf8) }
-    let content = body.word.map { Array($0.utf8) } ?? json(body)
+    let content = body.word.map { Array(fill($0).utf8) } ?? Self.json(body)
     return Array("\(text)Content-Length: \(content.count)\r\n\r\n".utf8) + content
   }
 

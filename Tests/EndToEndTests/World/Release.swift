@@ -1,23 +1,30 @@
 import Glibc
 import Testing
 
-/// What people have who use the first release, 67a7e5d: its programs, data that they wrote, and the
-/// answers that they gave. It is too large for the repository.
+/// What users of a release have: its binaries, data that they wrote, and the responses that they
+/// gave. It is too large for the repository.
 struct Release: Sendable {
-  let folder: String
+  let commit: String
+
+  /// Level 1.
+  static let first = Release(commit: "67a7e5d")
+  /// Level 3.
+  static let second = Release(commit: "d29a9eb")
 
   /// In the folder that QUOIN_RELEASED names; else in `shared/released`, beside the repository.
-  static let found: Release? = {
+  var folder: String {
     let root = #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(5)
-    let folder =
+    let all =
       getenv("QUOIN_RELEASED").map { String(cString: $0) }
       ?? root.joined(separator: "/") + "/shared/released"
-    let release = Release(folder: folder + "/67a7e5d")
-    return access(release.folder + "/contract.json", R_OK) == 0 ? release : nil
-  }()
+    return "\(all)/\(commit)"
+  }
 
-  static let remedy: Comment =
-    "what the first release had is not here: name its folder in QUOIN_RELEASED"
+  var isPresent: Bool { access(folder + "/contract.json", R_OK) == 0 }
+
+  var remedy: Comment {
+    "release \(commit) is not here: name the folder that holds it in QUOIN_RELEASED"
+  }
 
   /// Unpacks a program or a text into `target`, and returns its path.
   func unpack(_ name: String, into target: String) async throws -> String {

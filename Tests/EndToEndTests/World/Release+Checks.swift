@@ -1,0 +1,53 @@
+import KeyValueClient
+import Testing
+
+extension Release {
+  /// Runs the release's contract against a new cluster of this build.
+  func checkContract(steps count: Int) async throws {
+    let contract = try Contract(self)
+    #expect(contract.steps.count == count)
+    try await Cluster.use(starting: false) { cluster in
+      let made = try await cluster.kvctl([
+        "cluster", "init", "--data", cluster.data, "--host", cluster.host, "--vip", "none",
+        "--nodes", "3",
+      ])
+      try #require(made.code == 0, "\(made.errors)")
+      for id in cluster.ids { try cluster.start(id) }
+      var run = ContractRun(cluster: cluster, node: Int(try await cluster.leader()))
+      for step in contract.steps {
+        let breaks = try await run.breaks(step)
+        #expect(breaks.isEmpty, "\(step)")
+      }
+    }
+  }
+
+  /// Starts this build on the release's data directories, and compares all keys.
+  func openData(in cluster: Cluster) async throws {
+    try await unpackData(into: cluster.data)
+    // The members had other addresses then.
+    let members = cluster.ids.map { "\($0)=\(cluster.peer($0))/\(cluster.endpoint($0))" }
+    for id in cluster.ids {
+      let directory = cluster.directory(id)
+      let moved = try await cluster.kvctl([
+        "recover", "address", directory, "--members", members.joined(separator: ","),
+      ])
+      try #require(moved.code == 0, "\(moved.errors)")
+      try cluster.start(
+        id,
+        [
+          "--node-data", directory, "--listen-client", "\(cluster.endpoint(id))",
+          "--listen-peer", "\(cluster.peer(id))",
+        ])
+    }
+    try await cluster.serves()
+    try await expectKeys(in: cluster)
+  }
+
+  /// The cluster has exactly the keys and values of the release's data.
+  func expectKeys(in cluster: Cluster) async throws {
+    let expected = try await unpack("expected-ls.txt", into: cluster.folder.path)
+    let all = try await cluster.ctl("ls", "--values")
+    let isEqual = all.output == Folder.text(expected)
+    #expect(isEqual, "\(all.errors)")
+  }
+}
