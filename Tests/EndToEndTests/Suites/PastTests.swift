@@ -23,6 +23,8 @@ extension EndToEnd {
         #expect(try await cluster.ctl("ls", "--values").output == "a\t1\nb\t2\nsame\t0\n")
         let history = try await cluster.ctl("history", "c").output
         #expect(history.contains("(deleted)") && history.contains("4"))
+        let newest = try await cluster.ctl("history", "a", "--limit", "1")
+        #expect(newest.code == 0 && newest.errors.contains("stopped at --limit 1"))
       }
     }
 

@@ -49,6 +49,9 @@ struct HistoryCommand: AsyncParsableCommand {
       version = before
     }
     try print(versions, deletion)
+    if versions.count == limit, version.version > 1 {
+      Terminal.complain("stopped at --limit \(limit); raise it to see older versions")
+    }
   }
 
   /// Nil when it is not kept any more.
