@@ -237,6 +237,7 @@ let package = Package(
       "Credentials", on: .world,
       uses: ["BinaryCodec", "ClientProtocol", "JSONText", "KeyValueStore"], outside: nio + crypto),
     module("Certificates", on: .world, outside: certificates + tls + nio),
+    module("ChildProcesses", on: .world, outside: ["CProcess"]),
     module("LineOutput", on: .world, outside: ["CProcess"]),
     module(
       "LinuxNetwork", on: .world, uses: ["Determinism", "NetworkTypes"]),
@@ -264,14 +265,14 @@ let package = Package(
         "PeerProtocol",
         "NetworkTypes", "VirtualIP", "GuardProtocol", "RaftCore", "Replica", "PosixStorage",
         "PeerSockets", "NodeRuntime", "Certificates", "LineOutput", "HTTPAPI", "EtcdAPI",
-        "Credentials", "LinuxNetwork", "Backups",
+        "Credentials", "LinuxNetwork", "Backups", "ChildProcesses",
       ], outside: http + tls + concurrency + log + daemon + ["CProcess", "CHeap"], program: true),
     module(
       "kvctl", on: .programs,
       uses: vocabulary + [
         "ClientProtocol", "EntryFormat", "JSONText", "NetworkTypes", "GuardProtocol",
         "WriteAheadLog", "KeyValueStore", "Replica", "PosixStorage", "LinuxNetwork",
-        "Certificates", "Credentials", "KeyValueClient", "Backups",
+        "Certificates", "Credentials", "KeyValueClient", "Backups", "ChildProcesses",
       ], outside: arguments + http + system + ["CProcess"], program: true),
     module(
       "vipguard", on: .programs,
@@ -330,6 +331,7 @@ let package = Package(
       "CoordinationTests",
       of: vocabulary + ["ClientProtocol", "Coordination", "KeyValueStore"]),
     tests("GuardProtocolTests", of: vocabulary + ["NetworkTypes", "GuardProtocol"]),
+    tests("ChildProcessesTests", of: ["ChildProcesses"]),
     tests("LineOutputTests", of: ["LineOutput"]),
     tests("LinuxNetworkTests", of: ["Determinism", "NetworkTypes", "LinuxNetwork"]),
     tests(
@@ -375,7 +377,7 @@ let package = Package(
       "kvctlTests",
       of: vocabulary + [
         "ClientProtocol", "EntryFormat", "WriteAheadLog", "KeyValueStore", "NetworkTypes",
-        "PosixStorage", "KeyValueClient", "kvctl", "ServedStore",
+        "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses",
       ], outside: arguments),
     tests(
       "NodeRuntimeTests",

@@ -18,7 +18,6 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define VERSION "0.2.0"
@@ -114,54 +113,6 @@ void process_close_aside(int descriptor) {
   if (process_start_thread("close", close_one, (void *)(intptr_t)descriptor) != 0) {
     close(descriptor);
   }
-}
-
-// Between fork and exec: only what signal-safety(7) allows.
-static _Noreturn void become(char *const *words, char *const *variables, int input, int last,
-                             pid_t parent, int report) {
-  signal(SIGPIPE, SIG_DFL);
-  if (last != 0) {
-    prctl(PR_SET_PDEATHSIG, last, 0, 0, 0);
-    // It may have ended before.
-    if (getppid() != parent) _exit(128 + last);
-  }
-  if (input < 0 || dup2(input, STDIN_FILENO) >= 0) {
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
-    execvpe(words[0], words, variables);
-  }
-  int code = errno;
-  ssize_t written = write(report, &code, sizeof code);
-  _exit(written == sizeof code ? 127 : 126);
-}
-
-int process_start(char *const *words, char *const *variables, int input, int last, int32_t *pid) {
-  int report[2];
-  if (pipe2(report, O_CLOEXEC) != 0) return errno;
-  pid_t parent = getpid();
-  // Our handlers are not for the child.
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  pid_t child = fork();
-  if (child == 0) become(words, variables, input, last, parent, report[1]);
-  int code = child < 0 ? errno : 0;
-  pthread_sigmask(SIG_SETMASK, &before, NULL);
-  close(report[1]);
-  if (child > 0) {
-    // The end of the pipe says that another program has taken over.
-    int found = 0;
-    ssize_t count;
-    while ((count = read(report[0], &found, sizeof found)) < 0 && errno == EINTR) continue;
-    if (count == sizeof found) {
-      code = found;
-      while (waitpid(child, NULL, 0) < 0 && errno == EINTR) continue;
-    }
-  }
-  close(report[0]);
-  *pid = child;
-  return code;
 }
 
 int process_stay_on(int processor) {

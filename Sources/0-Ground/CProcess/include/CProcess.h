@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "child.h"
+
 /// The version of Quoin's programs, and the commit they were built from where the build was told:
 /// `0.2.0 (67a7e5d)`.
 const char *process_version(void);
@@ -38,12 +40,6 @@ uint64_t process_birth_of(int descriptor);
 /// Runs `body` on a new, detached thread called `name` (at most 15 bytes). SIGTERM, SIGINT and
 /// SIGHUP are blocked there: they are for those who wait for them.
 int process_start_thread(const char *name, void *(*body)(void *), void *context);
-
-/// Runs the program `words[0]`, as a shell would find it, with these words and variables, both
-/// ended by NULL. It starts with no signal blocked and with the usual answer to SIGPIPE.
-/// `input` becomes its standard input unless it is negative. With `last` it gets that signal when
-/// the calling thread ends, also by SIGKILL (PR_SET_PDEATHSIG of prctl(2)); 0: none.
-int process_start(char *const *words, char *const *variables, int input, int last, int32_t *pid);
 
 /// Ties this thread to one processor, counted from 0; EINVAL when there is no such.
 int process_stay_on(int processor);

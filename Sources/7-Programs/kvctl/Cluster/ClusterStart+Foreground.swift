@@ -1,3 +1,5 @@
+internal import ChildProcesses
+
 extension ClusterStart {
   /// Until Ctrl-C, which stops what was started here.
   /// - Parameter data: the directory, as the user names it.
@@ -6,7 +8,7 @@ extension ClusterStart {
     while !Interruption.isRequested, !running.isEmpty {
       try? await Task.sleep(for: .milliseconds(100))
       running.removeAll { node, process in
-        guard let ending = process.ending() else { return false }
+        guard let ending = process.exitStatus() else { return false }
         Terminal.complain(
           "node \(node.file.id) ended with \(ending); start it again: kvctl cluster up --data "
             + "\(data) --node \(node.file.id)")

@@ -1,3 +1,4 @@
+internal import ChildProcesses
 internal import ClientProtocol
 internal import Glibc
 internal import KeyValueClient
@@ -27,9 +28,14 @@ struct ClusterStart {
     if let first = nodes.first { try Dialing.encrypt(asNodeWillIn: first.data) }
     try await AddressCheck.beforeStart(cluster)
     for node in nodes where try node.process() == nil {
-      let process = try ChildProcess(
-        kvnode, ["--config", node.configuration, "--node-data", node.data], log: node.log)
-      children.append((node, process))
+      // --kvnode is a path, not a name to look up.
+      let program = kvnode.contains("/") ? kvnode : "./" + kvnode
+      let words = [program, "--config", node.configuration, "--node-data", node.data]
+      do throws(SpawnError) {
+        children.append((node, try ChildProcess(Invocation(words), as: .daemon, log: node.log)))
+      } catch {
+        throw CommandFailure(error.description)
+      }
     }
   }
 
@@ -37,7 +43,7 @@ struct ClusterStart {
   func undo() async {
     for (_, process) in children { process.signal(SIGTERM) }
     let end = ContinuousClock.now + ClusterShutdown.patience
-    while children.contains(where: { $0.process.ending() == nil }), ContinuousClock.now < end {
+    while children.contains(where: { $0.process.exitStatus() == nil }), ContinuousClock.now < end {
       try? await Task.sleep(for: .milliseconds(20))
     }
     for (_, process) in children { process.signal(SIGKILL) }
@@ -86,7 +92,7 @@ struct ClusterStart {
     var stranger: NodeAnswer?
     while true {
       for (node, process) in children {
-        guard let ending = process.ending() else { continue }
+        guard let ending = process.exitStatus() else { continue }
         throw CommandFailure(
           "node \(node.file.id) ended with \(ending): \(Self.lastLine(of: node.log)) (\(node.log))")
       }

@@ -1,3 +1,4 @@
+internal import ChildProcesses
 internal import Glibc
 
 /// systemd, where it runs.
@@ -11,14 +12,14 @@ enum ServiceManager {
   static func startNode() async throws(CommandFailure) {
     let order = "systemctl enable --now \(unit)"
     let words = order.split(separator: " ").map(String.init)
-    let process = try ChildProcess(
-      ChildProcess.find(words[0]), Array(words.dropFirst()), log: "/dev/null")
-    var ending: String?
-    while ending == nil {
-      try? await Task.sleep(for: .milliseconds(20))
-      ending = process.ending()
+    let process: ChildProcess
+    do throws(SpawnError) {
+      process = try ChildProcess(Invocation(words), as: .daemon, log: "/dev/null")
+    } catch {
+      throw CommandFailure(error.description)
     }
-    guard ending == "exit status 0" else {
+    while process.exitStatus() == nil { try? await Task.sleep(for: .milliseconds(20)) }
+    guard process.exitStatus() == .exited(0) else {
       throw CommandFailure("'\(order)' failed: journalctl -u \(unit) says why")
     }
   }

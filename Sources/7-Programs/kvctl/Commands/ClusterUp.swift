@@ -43,7 +43,7 @@ struct ClusterUp: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let program = try kvnode ?? ChildProcess.find("kvnode")
+    let program = try kvnode ?? Executable.find("kvnode")
     Interruption.watch()
     // A terminal that closes ends no cluster.
     process_ignore_reload_signals()

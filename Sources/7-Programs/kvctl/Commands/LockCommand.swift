@@ -8,8 +8,9 @@ struct LockCommand: AsyncParsableCommand {
     discussion: """
       kvctl lock nightly --wait 10m -- ./report
 
-      The exit status is the command's; 3 when the lock was not free in time, or was lost. Then \
-      the command is ended: with SIGTERM, and with SIGKILL before others can have the lock.
+      The exit status is the command's; 3 when the lock was not free in time, or was lost. The \
+      command and all its descendants are ended before the lock is released or can expire, and \
+      when kvctl is told to stop: with SIGTERM or that signal, then with SIGKILL.
 
       QUOIN_LOCK says which lock it is and whose turn. A write that shows it is refused once the \
       lock is somebody else's: kvctl put --lock "$QUOIN_LOCK" KEY VALUE, or curl -H "If-Lock: \
@@ -23,6 +24,7 @@ struct LockCommand: AsyncParsableCommand {
   @OptionGroup var holding: HoldingOptions
   @Option(help: "So many may have it at a time. All who ask must say the same.")
   var slots = 1
+  @OptionGroup var stop: StopOptions
   @OptionGroup var connection: ConnectionOptions
   @Argument(parsing: .postTerminator, help: "What to run.")
   var command: [String] = []
@@ -35,7 +37,8 @@ struct LockCommand: AsyncParsableCommand {
     let request = LockRequest(
       timeToLive: holding.ttl.duration, wait: holding.patience, slots: slots)
     let lock = try await connection.client().lock(name.bytes, request)
-    try await HeldCommand(lock: lock, words: command).run()
+    try await HeldCommand(lock: lock, words: command, gracePeriod: stop.killAfter.duration)
+      .run()
   }
 }
 
@@ -55,6 +58,7 @@ struct ElectCommand: AsyncParsableCommand {
   @Argument(help: "What the leader has to say: its address, for example.")
   var value: String
   @OptionGroup var holding: HoldingOptions
+  @OptionGroup var stop: StopOptions
   @OptionGroup var connection: ConnectionOptions
   @Argument(parsing: .postTerminator, help: "What to run.")
   var command: [String] = []
@@ -63,7 +67,8 @@ struct ElectCommand: AsyncParsableCommand {
     let request = LockRequest(timeToLive: holding.ttl.duration, wait: holding.patience)
     let leadership = try await connection.client().campaign(
       name.bytes, value: value, request)
-    try await HeldCommand(lock: leadership, words: command).run()
+    try await HeldCommand(lock: leadership, words: command, gracePeriod: stop.killAfter.duration)
+      .run()
   }
 }
 

@@ -38,7 +38,7 @@ struct MemberJoin: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let program = try kvnode ?? ChildProcess.find("kvnode")
+    let program = try kvnode ?? Executable.find("kvnode")
     guard let token = JoinToken(token), let issuer = Endpoint(token.place) else {
       throw CommandFailure(
         "this is no token: paste the whole line that kvctl member token printed", status: .usage)

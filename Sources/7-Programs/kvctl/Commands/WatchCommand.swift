@@ -22,6 +22,7 @@ struct WatchCommand: AsyncParsableCommand {
   var prefix = false
   @Option(help: "Begin with this revision, which may be past; else with what comes now.")
   var from: UInt64?
+  @OptionGroup var stop: StopOptions
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
   @Argument(parsing: .postTerminator, help: "What to run for each change.")
@@ -37,35 +38,20 @@ struct WatchCommand: AsyncParsableCommand {
   func run() async throws {
     let range = prefix ? KeyRange.prefix(key.bytes) : .key(key.bytes)
     let changes = try connection.client().watch(range, from: from.map { Revision($0) })
+    guard command.isEmpty else {
+      let handler = WatchHandler(words: command, gracePeriod: stop.killAfter.duration)
+      return try await handler.run(changes)
+    }
     for try await change in changes {
-      guard command.isEmpty else {
-        for event in change.events { try await tell(event, change.revision) }
-        continue
-      }
       var printer = Printer()
       try change.print(to: &printer, as: output.format)
       try printer.flush()
     }
   }
-
-  private func tell(_ event: KeyEvent, _ revision: Revision) async throws {
-    let value = event.item?.value ?? []
-    let told = UserCommand(
-      words: command,
-      environment: [
-        ("QUOIN_REVISION", "\(revision.number)"), ("QUOIN_TYPE", event.typeName),
-        ("QUOIN_KEY", event.keyText), ("QUOIN_VALUE", String(decoding: value, as: UTF8.self)),
-      ], input: value)
-    let status = try await told.run()
-    guard status != 0 else { return }
-    Terminal.complain(
-      "\(command[0]) ended with status \(status) for \(EscapedText.string(event.key)) at revision "
-        + "\(revision.number); going on")
-  }
 }
 
 extension KeyEvent {
-  fileprivate var typeName: String { item == nil ? "delete" : "put" }
+  var typeName: String { item == nil ? "delete" : "put" }
 }
 
 extension RevisionEvents {

@@ -27,7 +27,7 @@ struct ConnectionOptions: ParsableArguments {
     if !Dialing.isEncrypted {
       try Dialing.encrypt(
         authority: variable("QUOIN_CACERT"), certificate: variable("QUOIN_CERT"),
-        key: variable("QUOIN_KEY"))
+        key: Environment.current.keyFile)
     }
     let sockets = ListeningSocket.all()
     let named = try named(endpoints ?? variable("QUOIN_ENDPOINTS"))

@@ -1,101 +1,104 @@
+internal import ChildProcesses
+internal import ClientProtocol
 internal import Glibc
 internal import KeyValueClient
 
-/// A user's command that may only run while a lock is held.
+/// A user's command that, with all its descendants, may run only while a lock is held.
 struct HeldCommand {
   let lock: HeldLock
-  /// Without any, the lock is only kept.
+  /// Empty: only hold the lock.
   let words: [String]
-
-  private enum Event: Sendable {
-    case ended(Int32)
-    case signalled(Int32, isForUs: Bool)
-    /// The lock was not renewed for so long that it is time to end.
-    case atRisk
-    case lost
-  }
+  let gracePeriod: Duration
 
   /// Ends kvctl with the command's exit status.
   func run() async throws {
-    PassedSignals.begin()
-    let command = try await started()
-    let status = await follow(command)
-    let isHeld = lock.isHeld
-    try? await lock.release()
-    guard isHeld else {
-      throw CommandFailure(
-        "the lock was lost, and \(words.first ?? "waiting") was ended", status: .negative)
-    }
-    guard let status else {
-      throw CommandFailure(
-        "the lock could not be renewed in time, and \(words[0]) was ended: see kvctl status",
-        status: .negative)
-    }
-    exit(status)
-  }
-
-  private func started() async throws -> UserCommand.Running? {
-    guard !words.isEmpty else {
-      var printer = Printer()
-      try printer.line(lock.proof.headerText)
-      try printer.flush()
-      return nil
-    }
-    let command = UserCommand(
-      words: words,
-      environment: [
-        ("QUOIN_LOCK", lock.proof.headerText), ("QUOIN_TOKEN", "\(lock.token.number)"),
-        ("QUOIN_LEASE", "\(lock.lease.id.number)"),
-      ], endsWithUs: true)
-    do { return try await command.start() } catch {
+    StopSignals.catchAll()
+    guard !words.isEmpty else { return try await hold() }
+    let command: RunningCommand
+    do {
+      command = try start()
+    } catch {
       try? await lock.release()
       throw error
     }
-  }
-
-  /// - Returns: the exit status; nil when the command was told to end for the lock's sake.
-  private func follow(_ command: UserCommand.Running?) async -> Int32? {
-    await withTaskGroup(of: Event?.self) { group in
-      if let command { group.addTask { .ended(await command.ending()) } }
-      group.addTask { await Self.signal() }
-      group.addTask { await risk() }
-      group.addTask {
-        await lock.untilLost()
-        return Task.isCancelled ? nil : .lost
-      }
-      defer { group.cancelAll() }
-      var wasAtRisk = false
-      for await case let event? in group {
-        switch event {
-        case .ended(let status): return wasAtRisk ? nil : status
-        case .signalled(let number, let isForUs):
-          guard let command else { return 0 }
-          if isForUs { command.signal(number) }
-          group.addTask { await Self.signal() }
-        case .atRisk:
-          wasAtRisk = true
-          command?.signal(SIGTERM)
-        case .lost:
-          guard let command else { return 1 }
-          command.signal(SIGKILL)
-        }
-      }
-      return 1
+    let wasCutShort = await supervise(command)
+    guard command.state.isGone, let status = command.state.exitStatus else {
+      let cause =
+        command.state.isAbandoned
+        ? "its supervisor was killed" : "they belong to another user or are blocked in the kernel"
+      throw CommandFailure(
+        "cannot end all processes of \(words[0]): \(cause); the lock is left to expire, so find "
+          + "and end them now")
     }
-  }
-
-  private static func signal() async -> Event? {
-    guard let (number, isForUs) = try? await PassedSignals.next() else { return nil }
-    return .signalled(number, isForUs: isForUs)
-  }
-
-  /// A quarter of the lock's time is left for the command to end by itself.
-  private func risk() async -> Event? {
-    let notice = lock.lease.timeToLive / 4
-    while true {
-      let moment = lock.lease.end - notice
-      guard moment > .now else { return .atRisk }
-      guard (try? await Task.sleep(until: moment, clock: .continuous)) != nil else { return nil }
+    let (isHeld, cause) = (lock.isHeld, renewalFailure)
+    try? await lock.release()
+    guard isHeld, !wasCutShort else {
+      let event = isHeld ? "could not be renewed in time" : "was lost"
+      throw CommandFailure(
+        "the lock \(event), and \(words[0]) was ended\(cause)", status: .negative)
     }
+    exit(status.shellCode)
+  }
+
+  private func hold() async throws {
+    var printer = Printer()
+    try printer.line(lock.proof.headerText)
+    try printer.flush()
+    while lock.isHeld, StopSignals.pending == nil {
+      try await Task.sleep(for: Limits.commandPollInterval)
+    }
+    let (isHeld, cause) = (lock.isHeld, renewalFailure)
+    try? await lock.release()
+    guard isHeld else { throw CommandFailure("the lock was lost\(cause)", status: .negative) }
+  }
+
+  private var renewalFailure: String {
+    lock.lease.renewalError.map { ": \($0.code.rawValue): \($0.message)" } ?? "; see kvctl status"
+  }
+
+  /// When SIGTERM is due. Like `killTime`, it precedes the earliest moment at which the lease can
+  /// expire, moves with each renewal, and is in the past once the lock is known to be lost.
+  private var terminationTime: ContinuousClock.Instant {
+    lock.lease.end - lock.lease.timeToLive / 4
+  }
+
+  /// The margin is for the kernel to end the processes, and for clocks that run at different rates.
+  private var killTime: ContinuousClock.Instant { lock.lease.end - lock.lease.timeToLive / 10 }
+
+  private func start() throws(CommandFailure) -> RunningCommand {
+    guard .now < killTime else {
+      throw CommandFailure(
+        "the lock was lost before \(words[0]) could start; try a longer --ttl", status: .negative)
+    }
+    let variables: [String: String?] = [
+      "QUOIN_LOCK": lock.proof.headerText, "QUOIN_TOKEN": "\(lock.token.number)",
+      "QUOIN_LEASE": "\(lock.lease.id.number)",
+    ]
+    return try UserCommand(words: words, environment: variables, gracePeriod: gracePeriod)
+      .start(deadline: killTime)
+  }
+
+  /// Returns when the whole tree has ended. The lease is renewed meanwhile.
+  /// - Returns: whether the command was ended because the lock was lost or about to be.
+  private func supervise(_ command: RunningCommand) async -> Bool {
+    var wasCutShort = false
+    var deadline: ContinuousClock.Instant?
+    var exitTime: ContinuousClock.Instant?
+    while !command.isOver {
+      if case let latest = killTime, latest != deadline {
+        command.tree.setDeadline(latest)
+        deadline = latest
+      }
+      // The command decides what Ctrl-C means: an interactive one goes on.
+      if let signal = StopSignals.take(), !signal.isKeystroke { command.stop(with: signal.number) }
+      if command.state.exitStatus != nil { exitTime = exitTime ?? .now }
+      if let exitTime, .now >= exitTime + Limits.drainTime { command.terminate() }
+      if .now >= terminationTime {
+        wasCutShort = wasCutShort || exitTime == nil
+        command.terminate()
+      }
+      await command.poll()
+    }
+    return wasCutShort || command.state.hasExpired
   }
 }

@@ -1,24 +1,16 @@
-import Glibc
+import ChildProcesses
 
-/// One run of the operator's program.
+/// One run of an operator's program: a hook, a health check or `backup.command`.
 struct Hook {
-  private let process: pid_t
+  private let process: ChildProcess
 
-  init(_ program: String, _ arguments: [String]) throws(SpawnFault) {
-    process = try Spawning.start(program, arguments)
+  init(_ program: String, _ arguments: [String]) throws(SpawnError) {
+    process = try ChildProcess(Invocation([program] + arguments), as: .task)
   }
 
-  /// Nil while it runs; then whether it exited with 0. Never to be asked again after that.
-  func outcome() -> Bool? {
-    var status: Int32 = 0
-    let found = waitpid(process, &status, WNOHANG)
-    if found == 0 { return nil }
-    return found == process && status == 0
-  }
+  /// Nil while it runs; then whether it exited with 0.
+  func outcome() -> Bool? { process.exitStatus().map { $0 == .exited(0) } }
 
-  /// Ends it and what it started.
-  func kill() {
-    Glibc.kill(-process, SIGKILL)
-    waitpid(process, nil, 0)
-  }
+  /// Kills it and all its descendants.
+  func kill() { process.kill() }
 }

@@ -1,3 +1,4 @@
+import ChildProcesses
 import ClientProtocol
 import Determinism
 import HTTPAPI
@@ -117,7 +118,7 @@ final class HookedAddress: NodeAddress {
   private func begin(_ term: Term, until: Instant) -> AddressEvent? {
     if let reason = obstacle.reason { return .refused(term, .unavailable(reason)) }
     let running: [Hook]
-    do throws(SpawnFault) {
+    do throws(SpawnError) {
       running = try run("claim", term)
     } catch {
       return .refused(term, .unavailable(error.description))
@@ -178,7 +179,7 @@ final class HookedAddress: NodeAddress {
     held = nil
     let deadline = max(leaseEnd ?? .distantFuture, now() + Self.least)
     leaseEnd = nil
-    do throws(SpawnFault) {
+    do throws(SpawnError) {
       for hook in try run("release", term) { wait(for: hook, until: deadline) }
     } catch {
       log.error("\(error)")
@@ -202,7 +203,7 @@ final class HookedAddress: NodeAddress {
     }
   }
 
-  private func run(_ verb: String, _ term: Term) throws(SpawnFault) -> [Hook] {
+  private func run(_ verb: String, _ term: Term) throws(SpawnError) -> [Hook] {
     var hooks: [Hook] = []
     for address in plan.addresses {
       hooks.append(try Hook(program, [verb, address.description, "\(term.number)"]))

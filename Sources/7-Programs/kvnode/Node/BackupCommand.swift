@@ -1,3 +1,4 @@
+import ChildProcesses
 import NIOCore
 
 /// Decides when `backup.command` runs: one run at a time, until one that began after the last
@@ -38,7 +39,7 @@ struct BackupCommand {
     collect(now)
     guard !isRunning, version != copied, attemptsLeft != 0, now >= due(version) else { return }
     attemptsLeft? -= 1
-    do throws(SpawnFault) {
+    do throws(SpawnError) {
       running = (try Hook(program, [directory]), version, now + Self.timeout)
     } catch {
       (failure, ended) = (error.description, now)

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Determinism
 import Glibc
 import NetworkTypes
@@ -21,19 +22,18 @@ enum GuardProcess {
         "vip.guard",
         reason: "no guard listens at \(socket), and there is no vipguard beside kvnode to start")
     }
-    let process: pid_t
-    do throws(SpawnFault) {
+    let process: ChildProcess
+    do throws(SpawnError) {
       let list = networks.map(\.description).joined(separator: ",")
-      process = try Spawning.start(
-        program,
-        ["--socket", socket, "--uid", "\(user)"] + (list.isEmpty ? [] : ["--networks", list]),
-        inNewSession: true)
+      let words = [program, "--socket", socket, "--uid", "\(user)"]
+      process = try ChildProcess(
+        Invocation(words + (list.isEmpty ? [] : ["--networks", list])), as: .daemon)
     } catch {
       throw .unusable("vip.guard", reason: error.description)
     }
     for _ in 0..<patience {
       if GuardLink.answers(at: socket) { return }
-      guard waitpid(process, nil, WNOHANG) == 0 else {
+      guard process.exitStatus() == nil else {
         throw .unusable("vip.guard", reason: "\(program) has ended; its last words say why")
       }
       Pause.sleep(glance)

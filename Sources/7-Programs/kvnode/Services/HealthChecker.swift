@@ -1,3 +1,4 @@
+import ChildProcesses
 import ClientProtocol
 import Determinism
 import Glibc
@@ -161,7 +162,7 @@ final class HealthChecker {
     guard let programs else {
       return ended(run, "this host has no addresses.programs, where \(name) would be")
     }
-    do throws(SpawnFault) {
+    do throws(SpawnError) {
       program = try Hook("\(programs)/\(name)", [])
       glance(run)
     } catch {

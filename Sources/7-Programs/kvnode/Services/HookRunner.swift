@@ -1,3 +1,4 @@
+import ChildProcesses
 import Determinism
 import Logging
 import NIOCore
@@ -32,7 +33,7 @@ final class HookRunner {
   private func startNext() {
     while current == nil, !waiting.isEmpty {
       let run = waiting.removeFirst()
-      do throws(SpawnFault) {
+      do throws(SpawnError) {
         current = (run, try Hook(run.program, run.words), 0)
         look()
       } catch {

@@ -1,0 +1,107 @@
+// Starts child processes, and kills those that are the subreaper of their own tree.
+#define _GNU_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "CProcess.h"
+#include "tree.h"
+
+// Passes over a tree that is being killed, a millisecond apart. A process with a pending SIGKILL
+// cannot fork, so later passes only find those that are slow to exit.
+enum { kill_passes = 5 };
+
+static void reset_signals(enum child_role role) {
+  // `nohup kvctl lock -- job` must protect the job too, which shares the terminal.
+  struct sigaction hangup;
+  sigaction(SIGHUP, NULL, &hangup);
+  bool keeps_nohup = role == child_foreground && hangup.sa_handler == SIG_IGN;
+  // The raw call, because glibc hides its own signals, and its posix_spawn leaves them ignored.
+  // All zeros is SIG_DFL in the kernel's layout on every architecture.
+  const uint64_t standard[8] = {0};
+  for (int number = 1; number < NSIG; number++) {
+    if (number == SIGHUP && keeps_nohup) continue;
+    syscall(SYS_rt_sigaction, number, standard, NULL, NSIG / 8);
+  }
+  sigset_t none;
+  sigemptyset(&none);
+  sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
+static bool redirect(int from, int to) {
+  if (from < 0) return true;
+  return (from == to ? fcntl(to, F_SETFD, 0) : dup2(from, to)) >= 0;
+}
+
+static bool take_role(enum child_role role) {
+  switch (role) {
+    case child_daemon: return setsid() >= 0;
+    case child_subreaper:
+      return setpgid(0, 0) == 0 && prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0;
+    case child_foreground: return prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0;
+  }
+  return false;
+}
+
+// Runs on the parent's stack and memory, and so must change neither.
+__attribute__((noinline)) static _Noreturn void become(const struct child_plan *plan,
+                                                       enum child_role role, int report) {
+  if (take_role(role) && redirect(plan->input, STDIN_FILENO) &&
+      redirect(plan->output, STDOUT_FILENO) && redirect(plan->output, STDERR_FILENO)) {
+    child_close_descriptors(STDERR_FILENO + 1, report);
+    reset_signals(role);
+    execvpe(plan->words[0], plan->words, plan->variables);
+  }
+  int code = errno;
+  _exit(write(report, &code, sizeof code) == sizeof code ? 127 : 126);
+}
+
+int child_spawn(const struct child_plan *plan, enum child_role role, pid_t *pid) {
+  int report[2];
+  if (pipe2(report, O_CLOEXEC) != 0) return errno;
+  // The parent's handlers must not run in the child.
+  sigset_t all, before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  // fork(2) would copy the page tables of a node's whole store for every health check, and
+  // posix_spawn(3) cannot call prctl(2).
+  pid_t child = vfork();
+  if (child == 0) become(plan, role, report[1]);
+  int code = child < 0 ? errno : 0;
+  close(report[1]);
+  // A successful exec closes the pipe with nothing written.
+  if (child > 0 && read(report[0], &code, sizeof code) > 0) waitpid(child, NULL, 0);
+  close(report[0]);
+  pthread_sigmask(SIG_SETMASK, &before, NULL);
+  *pid = child;
+  return code;
+}
+
+int child_start(const struct child_plan *plan, bool is_daemon, int32_t *pid) {
+  return child_spawn(plan, is_daemon ? child_daemon : child_subreaper, pid);
+}
+
+static void *reap(void *pid) {
+  while (waitpid((pid_t)(intptr_t)pid, NULL, 0) < 0 && errno == EINTR) continue;
+  return NULL;
+}
+
+void child_reap(int32_t pid) {
+  if (waitpid(pid, NULL, WNOHANG) == 0) process_start_thread("reap", reap, (void *)(intptr_t)pid);
+}
+
+void child_kill_tree(int32_t pid) {
+  // The root dies last, because it keeps the orphans together. Stopped, it neither forks nor exits.
+  kill(pid, SIGSTOP);
+  for (int pass = 0; pass < kill_passes && child_signal_descendants(pid, SIGKILL) > 0; pass++) {
+    usleep(1000);
+  }
+  kill(-pid, SIGKILL);
+  kill(pid, SIGKILL);
+  child_reap(pid);
+}

@@ -1,0 +1,113 @@
+internal import CProcess
+internal import Glibc
+internal import Synchronization
+
+/// A foreground command and all its descendants, including those that call setsid(2) or are
+/// orphaned. The command shares this process's terminal and process group.
+///
+/// A supervisor process stands between the two. It kills the tree at the deadline even if this
+/// process is stopped, and as soon as this process dies or drops this value. It is forked without
+/// exec, which suits kvctl but not a process with a large heap.
+package final class ProcessTree: Sendable {
+  /// What is known of the tree.
+  package struct State: Sendable {
+    /// Of the command itself; nil while it runs.
+    package var exitStatus: ExitStatus?
+    /// The deadline passed while the command was running.
+    package var hasExpired = false
+    /// No process of the tree is left.
+    package var isGone = false
+    /// The supervisor was killed. That kills the command, but its descendants are out of reach.
+    package var isAbandoned = false
+  }
+
+  private let supervisor: Int32
+  private let control: Int32
+  private let known = Mutex(State())
+
+  /// Returns once the command runs.
+  package init(
+    _ invocation: Invocation, deadline: ContinuousClock.Instant? = nil
+  ) throws(SpawnError) {
+    var (supervisor, control): (Int32, Int32) = (0, -1)
+    try invocation.withPlan { plan in
+      let code = child_supervise(plan, deadline.map(Self.bootTime) ?? 0, &supervisor, &control)
+      guard code == 0 else { return code }
+      let error = Self.receive(from: control)?.error ?? ECHILD
+      if error != 0 {
+        close(control)
+        child_reap(supervisor)
+      }
+      return error
+    }
+    self.supervisor = supervisor
+    self.control = control
+  }
+
+  deinit {
+    close(control)
+    child_reap(supervisor)
+  }
+
+  /// Signals every process of the tree. SIGKILL is repeated until none is left.
+  package func signal(_ number: Int32) { request(child_request(signal: number, deadline: 0)) }
+
+  /// Moves the time at which the tree is killed.
+  package func setDeadline(_ deadline: ContinuousClock.Instant) {
+    request(child_request(signal: 0, deadline: Self.bootTime(deadline)))
+  }
+
+  /// The current state.
+  package var state: State {
+    known.withLock { state in
+      while !state.isGone, !state.isAbandoned, isReadable(within: .zero) {
+        guard let report = Self.receive(from: control) else {
+          state.isAbandoned = true
+          state.exitStatus = state.exitStatus ?? .signalled(SIGKILL)
+          break
+        }
+        if report.has_exited { state.exitStatus = ExitStatus(waitStatus: report.status) }
+        state.hasExpired = report.has_expired
+        state.isGone = report.is_gone
+      }
+      return state
+    }
+  }
+
+  /// Blocks the thread until `state` has changed since it was last read, or for `timeout`.
+  package func waitForChange(timeout: Duration) { _ = isReadable(within: timeout) }
+
+  private func isReadable(within timeout: Duration) -> Bool {
+    var source = pollfd(fd: control, events: Int16(POLLIN), revents: 0)
+    return poll(&source, 1, Int32(timeout / .milliseconds(1))) > 0
+  }
+
+  private func request(_ request: child_request) {
+    // In case somebody stopped it. It is reaped only in deinit, so the pid is still its own.
+    kill(supervisor, SIGCONT)
+    _ = withUnsafeBytes(of: request) {
+      send(control, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
+    }
+  }
+
+  /// Nil when the supervisor has exited.
+  private static func receive(from control: Int32) -> child_report? {
+    var report = child_report()
+    let size = MemoryLayout<child_report>.size
+    while true {
+      let count = read(control, &report, size)
+      // A supervisor that exits with requests unread causes one ECONNRESET, ahead of its reports.
+      if count < 0, errno == EINTR || errno == ECONNRESET { continue }
+      return count == size ? report : nil
+    }
+  }
+
+  private static func bootTime(_ instant: ContinuousClock.Instant) -> Int64 {
+    // In this order, a pause between the two readings makes the deadline earlier, never later.
+    var now = timespec()
+    clock_gettime(CLOCK_BOOTTIME, &now)
+    let left = (instant - .now).components
+    let seconds = Int64(now.tv_sec) + left.seconds
+    return max(1, seconds * 1_000_000_000 + Int64(now.tv_nsec) + left.attoseconds / 1_000_000_000)
+  }
+}

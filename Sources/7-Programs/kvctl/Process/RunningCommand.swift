@@ -1,0 +1,54 @@
+internal import ChildProcesses
+internal import Glibc
+internal import NIOPosix
+
+/// A user's command and its descendants. Stops them with a signal, and with SIGKILL after a grace
+/// period. Its owner calls `poll` in a loop.
+final class RunningCommand {
+  let tree: ProcessTree
+  /// As of the last `poll`.
+  private(set) var state: ProcessTree.State
+  private let gracePeriod: Duration
+  private var killTime: ContinuousClock.Instant?
+  private var killedAt: ContinuousClock.Instant?
+  private var wasTerminated = false
+
+  init(_ tree: ProcessTree, gracePeriod: Duration) {
+    self.tree = tree
+    self.gracePeriod = gracePeriod
+    state = tree.state
+  }
+
+  /// Nothing is left to wait for. Unless `state.isGone`, some process may have survived.
+  var isOver: Bool {
+    state.isGone || state.isAbandoned || killedAt.map { .now > $0 + Limits.killTimeout } == true
+  }
+
+  /// Begins the grace period.
+  /// - Parameter number: the signal for the whole tree; nil if the terminal has sent one.
+  func stop(with number: Int32?) {
+    if let number { tree.signal(number) }
+    wasTerminated = wasTerminated || number == SIGTERM
+    killTime = killTime ?? .now + gracePeriod
+  }
+
+  /// Stops the tree with SIGTERM, unless it has been sent one.
+  func terminate() {
+    if !wasTerminated { stop(with: SIGTERM) }
+  }
+
+  /// Waits briefly for a change, also in a cancelled task.
+  func poll() async {
+    if killedAt == nil, let killTime, .now >= killTime {
+      tree.signal(SIGKILL)
+      killedAt = .now
+    }
+    await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+      NIOThreadPool.singleton.submit { [tree] _ in
+        tree.waitForChange(timeout: Limits.commandPollInterval)
+        continuation.resume()
+      }
+    }
+    state = tree.state
+  }
+}

@@ -1,0 +1,85 @@
+internal import BinaryCodec
+internal import ChildProcesses
+internal import ClientProtocol
+internal import KeyValueClient
+
+/// Runs a user's command for each event of a watch, one at a time. What a command leaves running in
+/// the background is ended when the watch ends.
+struct WatchHandler: Sendable {
+  let words: [String]
+  let gracePeriod: Duration
+
+  /// Runs until the watch fails or kvctl is told to stop.
+  func run(_ changes: WatchSequence) async throws {
+    StopSignals.catchAll()
+    let work = Task { try await handle(changes) }
+    let canceller = Task {
+      while StopSignals.pending == nil { try await Task.sleep(for: Limits.commandPollInterval) }
+      work.cancel()
+    }
+    let result = await work.result
+    canceller.cancel()
+    if let signal = StopSignals.pending { StopSignals.exit(by: signal.number) }
+    try result.get()
+  }
+
+  private func handle(_ changes: WatchSequence) async throws {
+    var running: [RunningCommand] = []
+    var failure: (any Error)?
+    do {
+      for try await change in changes {
+        for event in change.events where StopSignals.pending == nil {
+          let command = try start(for: event, at: change.revision)
+          running.append(command)
+          await wait(for: command, event, at: change.revision)
+          running.removeAll { $0.tree.state.isGone || $0.isOver }
+        }
+      }
+    } catch {
+      failure = error
+    }
+    await stop(running)
+    if let failure { throw failure }
+  }
+
+  private func start(
+    for event: KeyEvent, at revision: Revision
+  ) throws(CommandFailure) -> RunningCommand {
+    let value = event.item?.value ?? []
+    var variables = Environment.current.forHandler(of: event.keyText)
+    variables["QUOIN_REVISION"] = "\(revision.number)"
+    variables["QUOIN_TYPE"] = event.typeName
+    variables["QUOIN_VALUE"] = String(decoding: value, as: UTF8.self)
+    return try UserCommand(
+      words: words, environment: variables, input: value, gracePeriod: gracePeriod
+    ).start()
+  }
+
+  private func wait(for command: RunningCommand, _ event: KeyEvent, at revision: Revision) async {
+    while command.state.exitStatus == nil, StopSignals.pending == nil { await command.poll() }
+    guard StopSignals.pending == nil, let code = command.state.exitStatus?.shellCode, code != 0
+    else { return }
+    Terminal.complain(
+      "\(words[0]) ended with status \(code) for \(EscapedText.string(event.key)) at revision "
+        + "\(revision.number); going on")
+  }
+
+  private func stop(_ commands: [RunningCommand]) async {
+    for command in commands {
+      if let signal = StopSignals.pending {
+        command.stop(with: signal.isKeystroke ? nil : signal.number)
+      } else {
+        command.terminate()
+      }
+    }
+    while commands.contains(where: { !$0.isOver }) {
+      for command in commands where !command.isOver {
+        // Background processes of a shell ignore SIGINT and SIGQUIT.
+        if command.state.exitStatus != nil { command.terminate() }
+        await command.poll()
+      }
+    }
+    guard commands.contains(where: { !$0.state.isGone }) else { return }
+    Terminal.complain("cannot end all processes of \(words[0]); find and end them")
+  }
+}
