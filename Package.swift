@@ -377,7 +377,7 @@ let package = Package(
       "kvctlTests",
       of: vocabulary + [
         "ClientProtocol", "EntryFormat", "WriteAheadLog", "KeyValueStore", "NetworkTypes",
-        "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses",
+        "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses", "Certificates",
       ], outside: arguments),
     tests(
       "NodeRuntimeTests",
@@ -389,14 +389,14 @@ let package = Package(
       "kvnodeTests",
       of: vocabulary + [
         "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
-        "HTTPAPI", "kvnode",
+        "HTTPAPI", "kvnode", "Certificates",
       ],
       outside: nio + log),
     tests(
       "EndToEndTests",
       of: vocabulary + [
         "ClientProtocol", "JSONText", "WriteAheadLog", "PosixStorage", "KeyValueClient",
-        "Histories", "Properties", "HTTPAPI", "EtcdAPI", "kvnode", "kvctl",
+        "Histories", "Properties", "HTTPAPI", "EtcdAPI", "kvnode", "kvctl", "Certificates",
       ]),
     tests("RequestCostTests", of: ["RequestCost"]),
     example("greeting", uses: ["KeyValueClient"]),

@@ -1,4 +1,5 @@
 import ClientProtocol
+import Synchronization
 import Testing
 
 @testable import KeyValueClient
@@ -88,6 +89,39 @@ struct WatchTests {
     }
     #expect(states.map(\.0) == [5, 9, 10])
     #expect(states.map(\.1) == [["k"], ["k"], ["k", "z"]])
+  }
+
+  @Test("a watch that keeps failing reports the cause once, and then its recovery")
+  func outage() async throws {
+    let reports = Mutex<[ClientError?]>([])
+    let server = try await ScriptedServer.start { _, _ in
+      says(
+        #"{"revision":4,"watching":true}"#,
+        reports.withLock(\.isEmpty) ? "no JSON" : put("a", at: 5))
+    }
+    var configuration = KeyValueClient.of([server], deadline: .milliseconds(500)).configuration
+    configuration.onOutage = { error in reports.withLock { $0.append(error) } }
+    let change = try await KeyValueClient(configuration).watch(.all).first { _ in true }
+    #expect(change?.revision == Revision(5))
+    #expect(reports.withLock { $0.map { $0?.code } } == [.connectionLost, nil])
+  }
+
+  @Test("rejected handshakes end a watch only while no node accepts the client")
+  func rejections() {
+    let (endpoint, start) = (Endpoint(host: "a", port: 1), ContinuousClock.now)
+    let rejected = AttemptFailure(.tlsRejected("expired"), at: endpoint)
+    let down = AttemptFailure(.notSent("refused"), at: endpoint)
+    let leaderless = AttemptFailure(
+      ended: ClientError(.noQuorum, "", outcome: .notApplied, retryable: true))
+    func givesUp(_ failures: [AttemptFailure]) -> Bool {
+      var outage = Outage(ClientConfiguration(deadline: .seconds(1)))
+      return (0..<60).contains {
+        outage.record(failures[$0 % failures.count], at: start + .seconds($0))
+      }
+    }
+    #expect(givesUp([rejected, down]))
+    #expect(!givesUp([down]))
+    #expect(!givesUp([rejected, leaderless]))
   }
 
   @Test("a watch ends with its task")

@@ -13,4 +13,12 @@ struct LoginFileTests {
     #expect(LoginFile.isGood("\(a),\(b)", at: [b]))
     #expect(!LoginFile.isGood("\(a),\(b)", at: [b, c]))
   }
+
+  @Test("is not sent in the clear if it was obtained over TLS")
+  func noDowngrade() throws {
+    let (plain, secure) = (try #require(Endpoint("a:1")), try #require(Endpoint("https://a:1")))
+    #expect(LoginFile.isGood("https://a:1", at: [secure]))
+    #expect(LoginFile.isGood("a:1", at: [secure]))
+    #expect(!LoginFile.isGood("https://a:1", at: [plain]))
+  }
 }

@@ -1,3 +1,4 @@
+import ChildProcesses
 import Glibc
 import Testing
 
@@ -5,44 +6,73 @@ import Testing
 
 @Suite("Commands that users give behind --")
 struct UserCommandTests {
-  private func run(_ script: String, _ command: UserCommand) async throws -> Int32 {
-    var command = command
-    command = UserCommand(
-      words: ["sh", "-c", script], environment: command.environment, input: command.input)
-    return try await command.run()
+  private func start(
+    _ words: [String], environment: [String: String?] = [:], input: String? = nil
+  ) throws -> RunningCommand {
+    try UserCommand(
+      words: words, environment: environment, input: input.map { Array($0.utf8)[...] },
+      gracePeriod: .milliseconds(50)
+    ).start()
+  }
+
+  private func status(of command: RunningCommand) async -> Int32? {
+    while !command.isOver { await command.poll() }
+    return command.state.exitStatus?.shellCode
   }
 
   @Test("their exit status is passed on; of a signal, as shells say it")
-  func status() async throws {
-    #expect(try await UserCommand(words: ["true"]).run() == 0)
-    #expect(try await UserCommand(words: ["sh", "-c", "exit 7"]).run() == 7)
-    #expect(try await UserCommand(words: ["sh", "-c", "kill -9 $$"]).run() == 137)
+  func statuses() async throws {
+    #expect(await status(of: try start(["true"])) == 0)
+    #expect(await status(of: try start(["sh", "-c", "exit 7"])) == 7)
+    #expect(await status(of: try start(["sh", "-c", "kill -9 $$"])) == 137)
   }
 
   @Test("they find what they are told in their environment and their input")
   func told() async throws {
     let long = String(repeating: "x", count: Limits.variableBytes + 1)
-    let told = UserCommand(
-      words: [], environment: [("A", "b c"), ("LONG", long), ("ZERO", "a\0b"), ("HOME", "new")],
-      input: Array(long.utf8)[...])
-    #expect(try await run(#"[ "$A" = "b c" ] && [ "$HOME" = new ]"#, told) == 0)
-    #expect(try await run(#"[ -z "$LONG$ZERO" ]"#, told) == 0)
-    #expect(try await run("[ $(wc -c) = \(long.utf8.count) ]", told) == 0)
+    let variables: [String: String?] = ["A": "b c", "LONG": long, "ZERO": "a\0b", "HOME": "new"]
+    for script in [
+      #"[ "$A" = "b c" ] && [ "$HOME" = new ]"#, #"[ -z "$LONG$ZERO" ]"#,
+      "[ $(wc -c) = \(long.utf8.count) ]",
+    ] {
+      let command = try start(["sh", "-c", script], environment: variables, input: long)
+      #expect(await status(of: command) == 0, "\(script)")
+    }
   }
 
-  @Test("they hear signals, and have none of our files")
+  @Test("they receive signals, and have none of our files")
   func clean() async throws {
-    let command = try await UserCommand(words: ["sleep", "60"]).start()
-    command.signal(SIGTERM)
-    #expect(await command.ending() == 128 + SIGTERM)
-    #expect(try await UserCommand(words: ["sh", "-c", "[ ! -e /proc/self/fd/4 ]"]).run() == 0)
+    let command = try start(["sleep", "60"])
+    command.tree.signal(SIGTERM)
+    #expect(await status(of: command) == 128 + SIGTERM)
+    #expect(await status(of: try start(["sh", "-c", "[ ! -e /proc/self/fd/4 ]"])) == 0)
+  }
+
+  @Test("one that outlasts the grace period is killed")
+  func gracePeriod() async throws {
+    let command = try start(["sleep", "60"])
+    command.stop(with: SIGWINCH)
+    #expect(await status(of: command) == 128 + SIGKILL)
   }
 
   @Test("a program that is not there is said so")
-  func missing() async throws {
-    await #expect(throws: CommandFailure.self) {
-      try await UserCommand(words: ["no-such-program"]).run()
+  func missing() {
+    #expect(throws: CommandFailure.self) { try start(["no-such-program"]) }
+  }
+
+  @Test("QUOIN_KEY is the changed key for a watch's command, and never its TLS key file")
+  func keyVariable() {
+    func handler(of key: String, in parent: [String: String]) -> [String: String] {
+      let changes = Environment { parent[$0] }.forHandler(of: key)
+      return parent.mapValues(Optional.some).merging(changes) { $1 }.compactMapValues { $0 }
     }
+    func keyFile(_ variables: [String: String]) -> String? { Environment { variables[$0] }.keyFile }
+    #expect(keyFile(handler(of: "a", in: [:])) == nil)
+    var nested = handler(of: "b", in: handler(of: "a", in: ["QUOIN_KEY": "ann.key"]))
+    #expect(nested["QUOIN_KEY"] == "b")
+    #expect(keyFile(nested) == "ann.key")
+    nested["QUOIN_KEY"] = "bob.key"
+    #expect(keyFile(nested) == "bob.key")
   }
 
   @Test("what stands behind -- is the command's, options too", arguments: ["watch", "lock"])

@@ -54,9 +54,7 @@ package struct CertificateFolder: Hashable, Sendable {
 
   /// Whose signatures count; never empty.
   func trusted() throws(CertificateFault) -> [Certificate] {
-    let found = try Self.certificates(authorityFile)
-    guard !found.isEmpty else { throw CertificateFault("\(authorityFile) holds no certificate") }
-    return found
+    try Self.certificates(authorityFile)
   }
 
   /// The node's own; nil when there is none yet.
@@ -75,9 +73,12 @@ package struct CertificateFolder: Hashable, Sendable {
     guard let text = try SecretFile.read(file, isSecret: false) else {
       throw CertificateFault("there is no \(file)")
     }
-    do { return try KeyedCertificate.certificates(text) } catch {
+    let found: [Certificate]
+    do { found = try KeyedCertificate.certificates(text) } catch {
       throw CertificateFault("\(file): \(error)")
     }
+    guard !found.isEmpty else { throw CertificateFault("\(file) holds no certificate") }
+    return found
   }
 
   /// What a new member is given: the authority's certificate and its key, in PEM.

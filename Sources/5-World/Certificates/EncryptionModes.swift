@@ -45,8 +45,13 @@ extension CertificateFolder {
 
   /// What the node is to do.
   package func wanted() throws(CertificateFault) -> EncryptionModes {
-    guard isMade else { return .off }
-    return try modes(in: wantedFile) ?? .off
+    // Read first: an unreadable folder, or one without its CA, must not pass for a plain node's.
+    let modes = try modes(in: wantedFile) ?? .off
+    guard isMade || modes == .off else {
+      throw CertificateFault(
+        "\(wantedFile) enables TLS, but \(authorityFile) is missing: copy it from another node")
+    }
+    return modes
   }
 
   /// Tells the node what to do.

@@ -43,7 +43,8 @@ struct TLSContexts: Sendable {
       settings.trustRoots = try trust(signers)
     case .required:
       guard !signers.isEmpty else {
-        throw CertificateFault("clients are to show a certificate, and no authority is named")
+        throw CertificateFault(
+          "tls.ask is required, but there is no CA for client certificates: set tls.users")
       }
       settings.certificateVerification = .noHostnameVerification
       settings.trustRoots = try trust(signers)

@@ -19,6 +19,9 @@ package final class ProcessTree: Sendable {
     package var isGone = false
     /// The supervisor was killed. That kills the command, but its descendants are out of reach.
     package var isAbandoned = false
+
+    /// Until this is false, the supervisor has not been reaped, and its pid is its own.
+    fileprivate var isSupervised: Bool { !isGone && !isAbandoned }
   }
 
   private let supervisor: Int32
@@ -46,7 +49,7 @@ package final class ProcessTree: Sendable {
 
   deinit {
     close(control)
-    child_reap(supervisor)
+    if known.withLock(\.isSupervised) { child_reap(supervisor) }
   }
 
   /// Signals every process of the tree. SIGKILL is repeated until none is left.
@@ -60,15 +63,16 @@ package final class ProcessTree: Sendable {
   /// The current state.
   package var state: State {
     known.withLock { state in
-      while !state.isGone, !state.isAbandoned, isReadable(within: .zero) {
-        guard let report = Self.receive(from: control) else {
+      while state.isSupervised, isReadable(within: .zero) {
+        if let report = Self.receive(from: control) {
+          if report.has_exited { state.exitStatus = ExitStatus(waitStatus: report.status) }
+          state.hasExpired = report.has_expired
+          state.isGone = report.is_gone
+        } else {
           state.isAbandoned = true
           state.exitStatus = state.exitStatus ?? .signalled(SIGKILL)
-          break
         }
-        if report.has_exited { state.exitStatus = ExitStatus(waitStatus: report.status) }
-        state.hasExpired = report.has_expired
-        state.isGone = report.is_gone
+        if !state.isSupervised { child_reap(supervisor) }
       }
       return state
     }
@@ -83,8 +87,8 @@ package final class ProcessTree: Sendable {
   }
 
   private func request(_ request: child_request) {
-    // In case somebody stopped it. It is reaped only in deinit, so the pid is still its own.
-    kill(supervisor, SIGCONT)
+    // In case somebody stopped it.
+    known.withLock { if $0.isSupervised { kill(supervisor, SIGCONT) } }
     _ = withUnsafeBytes(of: request) {
       send(control, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
     }

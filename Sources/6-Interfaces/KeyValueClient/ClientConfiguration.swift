@@ -1,3 +1,5 @@
+package import ClientProtocol
+
 /// Where a client connects and how long it tries.
 public struct ClientConfiguration: Sendable {
   /// In order of preference: the virtual address first, then the nodes. Never empty.
@@ -14,6 +16,11 @@ public struct ClientConfiguration: Sendable {
   public var encryption = ClientEncryption()
   /// Nil: nobody, or whoever the process stands for.
   public var credentials: ClientCredentials?
+  /// Replaces `encryption`, and is called for each new connection.
+  package var encryptionSource: (@Sendable () -> ClientEncryption)?
+  /// Called with the cause when a watch or a wait has been failing for `deadline` and is still
+  /// retrying, and with nil when it has recovered.
+  package var onOutage: (@Sendable (ClientError?) -> Void)?
 
   /// - Precondition: `endpoints` is not empty.
   public init(
@@ -34,4 +41,12 @@ public struct ClientConfiguration: Sendable {
   var authorization: String? { (credentials ?? (isForeign ? nil : .ofProcess))?.authorization }
   /// The endpoints are another system's, which must not learn this process's password.
   var isForeign = false
+
+  /// Whether `error` rejects the process's credentials, and different ones are available now.
+  /// - Parameter used: `authorization` as it was before the request.
+  func reloadsCredentials(after error: ClientError, used: String?) -> Bool {
+    guard error.code == .unauthenticated, credentials == nil, !isForeign else { return false }
+    ClientCredentials.reloadOfProcess()
+    return authorization != used
+  }
 }

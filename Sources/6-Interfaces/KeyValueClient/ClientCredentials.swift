@@ -15,6 +15,16 @@ public enum ClientCredentials: Hashable, Sendable {
   }
 
   private static let process = Mutex<ClientCredentials?>(nil)
+  private static let source = Mutex<(@Sendable () -> ClientCredentials?)?>(nil)
+
+  /// Names where `ofProcess` is read again when a node rejects it; nil from there keeps it.
+  package static func reloadOfProcess(from reload: @escaping @Sendable () -> ClientCredentials?) {
+    source.withLock { $0 = reload }
+  }
+
+  static func reloadOfProcess() {
+    if let newer = source.withLock({ $0?() }) { ofProcess = newer }
+  }
 
   /// The value of the header `Authorization`.
   package var authorization: String {

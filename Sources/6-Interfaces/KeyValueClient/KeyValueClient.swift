@@ -40,7 +40,9 @@ public final class KeyValueClient: Sendable {
   package init(_ configuration: ClientConfiguration, group: any EventLoopGroup) {
     self.configuration = configuration
     self.group = group
-    encryption = Encryption(configuration.encryption)
+    encryption =
+      configuration.encryptionSource.map { Encryption(following: $0) }
+      ?? Encryption(configuration.encryption)
     pool = ConnectionPool(group: group, encryption: encryption)
   }
 

@@ -33,6 +33,10 @@ enum Limits {
   static let watchProgress: UInt64 = 2000
   /// So long without a word, and a watch goes on at another node: the time of three such lines.
   static let watchSilence: Duration = .seconds(6)
+  /// A watch or a wait gives up when no node has served it, and TLS handshakes have been rejected,
+  /// for this many of the client's deadlines: 15 s by default, longer than a node takes to load
+  /// new certificates or the cluster to elect a leader.
+  static let rejectedDeadlines = 3
   /// Bytes of the events of one revision that are collected before they are handed out together. A
   /// deletion of a million keys has some tens of MB.
   static let revisionEvents = 10_000_000

@@ -31,4 +31,8 @@ enum Limits {
   /// How long to wait after SIGKILL. Freeing tens of gigabytes takes seconds; what is left then is
   /// another user's, or blocked in the kernel.
   static let killTimeout: Duration = .seconds(10)
+  /// Seconds for which the certificate that kvctl issues to itself is valid, and for which it is
+  /// used for new connections. The difference allows for nodes whose clocks are ahead.
+  static let certificateLifetime: Double = 3600
+  static let certificateReuse: Double = 60
 }

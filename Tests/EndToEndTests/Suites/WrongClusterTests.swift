@@ -18,20 +18,6 @@ extension EndToEnd {
       try await cluster.kvctl(["cluster", "down", "--data", data])
     }
 
-    private func copy(_ source: String, to target: String) {
-      mkdir(target, 0o700)
-      for name in Folder.names(in: source) {
-        let (from, to) = ("\(source)/\(name)", "\(target)/\(name)")
-        var status = stat()
-        guard stat(from, &status) == 0 else { continue }
-        if status.st_mode & S_IFMT == S_IFDIR {
-          copy(from, to: to)
-        } else {
-          #expect(throws: Never.self) { try Folder.write(Folder.read(from), to: to) }
-        }
-      }
-    }
-
     @Test("a second one at the first one's addresses is refused, and says who has them")
     func second() async throws {
       try await Cluster.use(starting: false) { cluster in
@@ -63,7 +49,8 @@ extension EndToEnd {
         #expect(try await up(cluster, cluster.data, Array(cluster.layout.dropFirst(2))).code == 0)
         try await cluster.client.put("where", "both")
         #expect(try await down(cluster, cluster.data).code == 0)
-        copy(cluster.data, to: second)
+        mkdir(second, 0o700)
+        try Folder.copy(cluster.data, to: second)
         #expect(try await up(cluster, second).code == 0)
         try await cluster.client.put("where", "copy")
         #expect(try DirectoryLock.holder(of: cluster.directory(1)) == nil)

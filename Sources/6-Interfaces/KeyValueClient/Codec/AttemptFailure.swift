@@ -18,6 +18,8 @@ struct AttemptFailure: Error, Sendable {
   /// The endpoint is healthy and the leader known, but it is full: ask the same one again, later.
   /// One without room for connections answers 503: another has some.
   let isOverload: Bool
+  /// See `ExchangeFailure.tlsRejected`.
+  private(set) var isTLSRejection = false
 
   init(_ failure: ExchangeFailure, at endpoint: Endpoint) {
     retryAfter = nil
@@ -28,6 +30,12 @@ struct AttemptFailure: Error, Sendable {
       error = ClientError(
         .connectionLost, "\(why); check that the cluster runs (kvctl status)",
         outcome: .notApplied, retryable: true)
+    case .tlsRejected(let why):
+      // Retryable, because other nodes have other certificates.
+      error = ClientError(
+        .connectionLost, "TLS handshake with \(endpoint) failed: \(why)", outcome: .notApplied,
+        retryable: true)
+      isTLSRejection = true
     case .lost(let why):
       error = ClientError(
         .connectionLost, "\(endpoint): \(why) before the reply was whole",

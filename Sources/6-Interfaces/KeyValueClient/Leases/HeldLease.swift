@@ -39,6 +39,9 @@ public final class HeldLease: Sendable {
   /// Whether it surely lives now.
   public var isAlive: Bool { term.end > .now }
 
+  /// Why the last renewal failed; nil if it succeeded.
+  package var renewalError: ClientError? { term.renewalError }
+
   /// Returns when the lease is lost: it was revoked, or its time has passed without a renewal.
   /// Returns, too, when the waiting task is cancelled.
   public func untilLost() async { await term.untilOver() }
@@ -60,6 +63,7 @@ final class LeaseTerm: Sendable {
   private struct State {
     var end: ContinuousClock.Instant
     var isOver = false
+    var renewalError: ClientError?
     var waiting: [Int: CheckedContinuation<Void, Never>] = [:]
     var next = 0
   }
@@ -74,8 +78,15 @@ final class LeaseTerm: Sendable {
 
   /// Of a renewal that was acknowledged.
   func extend(to end: ContinuousClock.Instant) {
-    state.withLock { $0.end = Swift.max($0.end, end) }
+    state.withLock { state in
+      state.end = Swift.max(state.end, end)
+      state.renewalError = nil
+    }
   }
+
+  var renewalError: ClientError? { state.withLock { $0.renewalError } }
+
+  func renewalFailed(_ error: ClientError) { state.withLock { $0.renewalError = error } }
 
   func finish() {
     let waiting = state.withLock { state in
@@ -146,6 +157,7 @@ extension KeyValueClient {
       do throws(ClientError) {
         term.extend(to: sent + (try await renewLease(id, holding: lock)).duration)
       } catch {
+        term.renewalFailed(error)
         guard error.code != .leaseNotFound, error.code != .lockLost else { return }
         // The next attempt may find the cluster well again.
         guard (try? await Task.sleep(for: timeToLive / 20)) != nil else { return }

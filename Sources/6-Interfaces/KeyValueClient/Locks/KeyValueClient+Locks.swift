@@ -1,5 +1,6 @@
 internal import BinaryCodec
 public import ClientProtocol
+internal import Determinism
 internal import JSONText
 internal import RaftTypes
 
@@ -12,6 +13,8 @@ extension KeyValueClient {
     let end = ContinuousClock.now + request.wait
     // Under its name a request that comes again finds its place in the queue.
     var place = names.next(at: .now)
+    var (outage, failures) = (Outage(configuration), 0)
+    var dice = Dice(seed: .random(in: .min ... .max))
     while true {
       let sent = ContinuousClock.now
       let left = Swift.max(.zero, end - sent)
@@ -30,8 +33,17 @@ extension KeyValueClient {
           !Task.isCancelled
         else { throw error }
         if isPlaceLost { place = names.next(at: .now) }
+        // A request that lasted so long was waiting in the queue.
+        if .now - sent > configuration.deadline + Limits.watchSilence {
+          outage.end()
+          failures = 0
+        }
+        failures += 1
+        _ = outage.record(AttemptFailure(ended: error), at: .now)
+        try? await Task.sleep(for: configuration.backoff.wait(before: failures, floor: nil, &dice))
         continue
       }
+      outage.end()
       return try await hold(name, grant, request.timeToLive, sent: sent)
     }
   }

@@ -33,17 +33,20 @@ extension KeyValueClient {
     var isUnknown = false
     var attempts = 0
     var name = effect.takesName ? names.next(at: clock.now) : given
+    var outage = Outage(configuration)
     while true {
-      let endpoint = itinerary.current
+      let (endpoint, began, used) = (itinerary.current, clock.now, configuration.authorization)
       let failure: AttemptFailure
       do throws(AttemptFailure) {
         let answer = try await attempt(
           request.named(name), at: endpoint, until: deadline, decode)
         preference.answered(endpoint, at: clock.now)
+        outage.end()
         return answer
       } catch let caught {
         failure = caught
       }
+      if configuration.reloadsCredentials(after: failure.error, used: used) { continue }
       if name != nil, !isUnknown, failure.mayBeOfName {
         names.refused(at: clock.now)
         name = nil
@@ -58,23 +61,19 @@ extension KeyValueClient {
       guard isAllowed, !Task.isCancelled else {
         throw effect.verdict(failure, isUnknown: isUnknown)
       }
-      if !failure.isOverload {
-        preference.failed(endpoint)
-        itinerary.advance(
-          hint: failure.error.leader.flatMap {
-            Endpoint($0.client)?.secured(as: endpoint)
-          })
-      }
+      if !failure.isOverload { advance(&itinerary, after: failure.error) }
       let isDirect = itinerary.isHinted && !failure.isOverload
       let wait =
         isDirect
         ? .zero
         : configuration.backoff.wait(before: attempts, floor: failure.retryAfter, &dice)
+      // An attempt that outlasted every timeout was waiting in a queue, which is no outage.
+      if clock.now - began > configuration.deadline + Limits.watchSilence { outage.end() }
       // Without time left for an answer, another attempt could only turn a clear refusal into an
       // unknown outcome.
-      guard clock.now + wait + Limits.leastAttempt < deadline else {
-        throw effect.verdict(failure, isUnknown: isUnknown)
-      }
+      guard clock.now + wait + Limits.leastAttempt < deadline,
+        !outage.record(failure, at: clock.now)
+      else { throw effect.verdict(outage.cause(of: failure), isUnknown: isUnknown) }
       if !isDirect {
         // Cancelled meanwhile: nothing more is sent.
         do { try await clock.sleep(for: wait) } catch {
@@ -82,6 +81,12 @@ extension KeyValueClient {
         }
       }
     }
+  }
+
+  private func advance(_ itinerary: inout Itinerary, after error: ClientError) {
+    let failed = itinerary.current
+    preference.failed(failed)
+    itinerary.advance(hint: error.leader.flatMap { Endpoint($0.client)?.secured(as: failed) })
   }
 
   /// Whether every node knows a write by its name. Older ones pass the name over.
@@ -147,6 +152,7 @@ extension KeyValueClient {
       let silence = TimeAmount(configuration.replyTimeout)
       node = try await connection.exchange(.signOfLife, timeout: silence).node
     } catch {
+      if case .tlsRejected = error { throw error }
       // The request itself has not left: another node may be asked.
       throw .notSent("\(connection.endpoint) accepts connections and says nothing")
     }

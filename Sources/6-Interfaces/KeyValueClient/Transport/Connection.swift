@@ -33,6 +33,7 @@ package final class Connection: Sendable {
       .flatMap { Encryption.agreement(on: $0, within: timeout) }
       .map { Connection($0, endpoint: endpoint) }
       .flatMapErrorThrowing { error in
+        if let why = error.tlsRejection { throw ExchangeFailure.tlsRejected(why) }
         throw ExchangeFailure.notSent("cannot connect to \(endpoint): \(error.inFewWords)")
       }
   }

@@ -4,19 +4,38 @@ internal import NIOSSL
 internal import NIOTLS
 internal import Synchronization
 
-/// Encrypts the connections of a client; its certificates are read once.
+/// Encrypts the connections of a client.
 package final class Encryption: Sendable {
-  private let settings: ClientEncryption
-  private let context = Mutex<Result<NIOSSLContext, any Error>?>(nil)
+  private let settings: @Sendable () -> ClientEncryption
+  private let cached = Mutex<(ClientEncryption, Result<NIOSSLContext, any Error>)?>(nil)
 
-  package init(_ settings: ClientEncryption) { self.settings = settings }
+  /// - Parameter settings: called for each new connection.
+  package init(following settings: @escaping @Sendable () -> ClientEncryption) {
+    self.settings = settings
+  }
+
+  package convenience init(_ settings: ClientEncryption) { self.init(following: { settings }) }
+
+  /// Why no connection could be made with these settings; nil if they are usable.
+  package static func problem(with settings: ClientEncryption) -> String? {
+    do {
+      _ = try context(settings)
+      return nil
+    } catch NIOSSLError.failedToLoadPrivateKey {
+      return "the key does not belong to the client certificate"
+    } catch {
+      return error.inFewWords
+    }
+  }
 
   /// Puts TLS into a pipeline that is empty yet, if `endpoint` wants it.
   func add(to channel: any Channel, toward endpoint: Endpoint) throws {
     guard endpoint.isSecure else { return }
-    let context = try context.withLock { context in
-      let made = context ?? Result { try Self.context(settings) }
-      context = made
+    let current = settings()
+    let context = try cached.withLock { cached in
+      if let (known, context) = cached, known == current { return try context.get() }
+      let made = Result { try Self.context(current) }
+      cached = (current, made)
       return try made.get()
     }
     let pipeline = channel.pipeline.syncOperations
@@ -52,7 +71,7 @@ package final class Encryption: Sendable {
     var configuration = TLSConfiguration.makeClientConfiguration()
     configuration.minimumTLSVersion = .tlsv12
     if let authority = settings.authority {
-      configuration.trustRoots = .certificates(try certificates(authority, "of the authority"))
+      configuration.trustRoots = .certificates(try certificates(authority, "of the CA"))
     }
     if let certificate = settings.certificate {
       guard let key = settings.key else {
@@ -112,25 +131,36 @@ private final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHan
   func handlerRemoved(context: ChannelHandlerContext) { promise.fail(ChannelError.eof) }
 }
 
-extension NIOSSLError {
-  /// What is wrong between two ends that do not come to an agreement.
-  var inFewWords: String {
-    switch self {
-    case .handshakeFailed(.sslError(let stack)):
-      let text = "\(stack)"
-      if text.contains("WRONG_VERSION_NUMBER") || text.contains("HTTP_REQUEST") {
-        return "it does not speak TLS: write http://"
-      }
-      if text.contains("CERTIFICATE_VERIFY_FAILED") {
-        return "its certificate is signed by nobody whom this client trusts: name the cluster's "
-          + "authority (--cacert)"
-      }
-      if text.contains("CERTIFICATE_REQUIRED") {
-        return "it asks for a certificate (--cert and --key)"
-      }
-      return text
-    case .unableToValidateCertificate: return "its certificate is made for another name or address"
-    case _: return "\(self)"
+extension Error {
+  /// Why a TLS handshake was rejected; nil for any other error, such as a broken connection.
+  var tlsRejection: String? {
+    let otherName = "its certificate is made for another name or address"
+    if let error = self as? NIOSSLExtraError, error == .failedToValidateHostname {
+      return otherName
     }
+    if case .unableToValidateCertificate? = self as? NIOSSLError { return otherName }
+    // Under TLS 1.3 the server's alert arrives after the client has finished its handshake, as a
+    // BoringSSLError. NIOSSL exposes the reason only as text.
+    guard self is NIOSSLError || self is BoringSSLError else { return nil }
+    let text = "\(self)"
+    func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
+    if mentions("WRONG_VERSION_NUMBER", "HTTP_REQUEST") {
+      return "it does not speak TLS: write http://, and give no CA or client certificate"
+    }
+    if mentions("CERTIFICATE_VERIFY_FAILED") {
+      return "its certificate has expired, or is not signed by a CA that this client trusts: name "
+        + "the cluster's CA (--cacert)"
+    }
+    if mentions("CERTIFICATE_REQUIRED") { return "it asks for a certificate (--cert and --key)" }
+    if mentions("ALERT_CERTIFICATE_EXPIRED") {
+      return "the client certificate has expired: replace it (--cert and --key)"
+    }
+    guard
+      mentions(
+        "ALERT_UNKNOWN_CA", "ALERT_DECRYPT_ERROR", "ALERT_BAD_CERTIFICATE",
+        "ALERT_CERTIFICATE_UNKNOWN", "ALERT_UNSUPPORTED_CERTIFICATE")
+    else { return nil }
+    return "it does not accept the client certificate: use a valid one from the cluster's CA or "
+      + "from tls.users"
   }
 }

@@ -1,7 +1,6 @@
 internal import Glibc
 internal import NIOCore
 internal import NIOPosix
-internal import NIOSSL
 
 extension SocketAddress {
   /// Installers give a machine's own name a loopback address (/etc/hosts), where nobody listens who
@@ -17,6 +16,7 @@ extension SocketAddress {
 extension Error {
   /// Why a connection failed, without the nesting of NIO's errors.
   var inFewWords: String {
+    if let tlsRejection { return tlsRejection }
     switch self {
     case let error as NIOConnectionError:
       if let name = error.dnsAError ?? error.dnsAAAAError { return "\(name)" }
@@ -27,9 +27,6 @@ extension Error {
     case let error as ChannelError:
       if case .connectTimeout = error { return "no answer" }
       return "\(error)"
-    case let error as NIOSSLError: return error.inFewWords
-    case let error as NIOSSLExtraError where error == .failedToValidateHostname:
-      return "its certificate is made for another name or address"
     case let failure as ExchangeFailure:
       if case .notSent(let reason) = failure { return reason }
       return "\(failure)"

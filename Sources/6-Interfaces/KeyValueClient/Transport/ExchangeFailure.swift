@@ -2,6 +2,9 @@
 package enum ExchangeFailure: Error, Equatable, Sendable {
   /// No byte of the request left this process: send it elsewhere.
   case notSent(String)
+  /// One side did not accept the other's certificate, or the server does not speak TLS. It has not
+  /// read the request, and will answer the same until an operator steps in.
+  case tlsRejected(String)
   /// The connection ended, or sent bytes that are no HTTP, after the request may have left: its
   /// effect is unknown.
   case lost(String)

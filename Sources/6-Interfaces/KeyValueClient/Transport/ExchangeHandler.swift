@@ -93,6 +93,7 @@ final class ExchangeHandler: ChannelDuplexHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    if let why = error.tlsRejection { return end(context, .tlsRejected(why)) }
     end(context, .lost(error is HTTPParserError ? "the reply is not HTTP" : error.inFewWords))
   }
 

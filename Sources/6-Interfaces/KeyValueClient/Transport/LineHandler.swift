@@ -129,7 +129,8 @@ final class LineHandler: ChannelDuplexHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    finish(.failure(ExchangeFailure.lost(error.inFewWords)))
+    let rejection = error.tlsRejection.map(ExchangeFailure.tlsRejected)
+    finish(.failure(rejection ?? ExchangeFailure.lost(error.inFewWords)))
     context.close(promise: nil)
   }
 

@@ -22,6 +22,9 @@ struct WatchFeed: Sendable {
   private var itinerary: Itinerary
   private var dice = Dice(seed: .random(in: .min ... .max))
   private var failures = 0
+  private var outage: Outage
+  /// The authorization with which `stream` was requested.
+  private var authorization: String?
   private var hasBegun = false
   /// Events of a revision whose other lines are still to come.
   private var part: [KeyEvent] = []
@@ -31,6 +34,7 @@ struct WatchFeed: Sendable {
     self.progress = progress
     self.query = query
     itinerary = Itinerary(client.configuration.endpoints)
+    outage = Outage(client.configuration)
   }
 
   /// Nil once the task was cancelled.
@@ -42,7 +46,7 @@ struct WatchFeed: Sendable {
         if let news = try take(try await line(of: stream)) { return news }
       } catch {
         guard !Task.isCancelled else { return nil }
-        try await recover(from: error.error, deadline)
+        try await recover(from: error, deadline)
       }
     }
     return nil
@@ -59,6 +63,7 @@ struct WatchFeed: Sendable {
     if let from = query.from { target.add("from_revision", from.number) }
     if query.wantsPrevious { target.add("prev", "true") }
     target.add("progress_ms", progress)
+    authorization = client.configuration.authorization
     let opened = try await client.stream(target.text, at: itinerary.current)
     stream = opened
     part = []
@@ -79,7 +84,13 @@ struct WatchFeed: Sendable {
   }
 
   private mutating func take(_ line: WatchLine) throws(AttemptFailure) -> News? {
-    if case .end = line {} else { failures = 0 }
+    switch line {
+    // A stream that begins and then fails every time is still an outage.
+    case .watching, .end: break
+    case .progress, .events:
+      failures = 0
+      outage.end()
+    }
     switch line {
     case .watching(let revision):
       if query.from == nil { query.from = revision.next }
@@ -106,12 +117,15 @@ struct WatchFeed: Sendable {
 
   /// Goes to the next node after a pause, or throws what no other node would answer otherwise.
   private mutating func recover(
-    from error: ClientError, _ deadline: ContinuousClock.Instant
+    from failure: AttemptFailure, _ deadline: ContinuousClock.Instant
   ) async throws(ClientError) {
     stream = nil
+    let last = failure.error
+    if client.configuration.reloadsCredentials(after: last, used: authorization) { return }
     failures += 1
-    let isLasting = !error.retryable && error.outcome == .notApplied || error.code == .tooLarge
-    guard !isLasting, hasBegun || .now < deadline else {
+    let isLasting = !last.retryable && last.outcome == .notApplied || last.code == .tooLarge
+    guard !isLasting, hasBegun || .now < deadline, !outage.record(failure, at: .now) else {
+      let error = isLasting ? last : outage.cause(of: failure).error
       throw ClientError(
         error.code, error.message, outcome: .notApplied, retryable: error.retryable,
         leader: error.leader)

@@ -43,8 +43,9 @@ extension KeyValueClient {
   ///     }
   ///
   /// Ends when its task is cancelled. Throws when the cluster cannot be reached at first, within
-  /// the client's deadline; later it keeps trying. Throws `compacted` when the revisions to go on
-  /// with were compacted: read the keys anew then, as `mirror` does by itself.
+  /// the client's deadline; later it keeps trying, unless its credentials are rejected, or its TLS
+  /// handshakes for three deadlines. Throws `compacted` when the revisions to go on with were
+  /// compacted: read the keys anew then, as `mirror` does by itself.
   ///
   /// - Parameters:
   ///   - from: begin with this revision, which may be past; nil: with what comes from now on.

@@ -49,10 +49,10 @@ struct ClusterSecure: AsyncParsableCommand {
   private func strangers(_ nodes: [LocalNode]) async throws -> [MembershipAnswer.Member] {
     let client: KeyValueClient
     if let own = nodes.lazy.compactMap(\.client).first, connection.endpoints == nil {
+      let places = try connection.access.resolve("\(own)")
       Dialing.encrypt(asNodeIn: nodes[0].data)
       client = KeyValueClient(
-        ClientConfiguration(
-          toward: try connection.access.resolve("\(own)"), deadline: connection.timeout.duration))
+        ClientConfiguration(toward: places, deadline: connection.timeout.duration))
     } else {
       client = try connection.client()
     }

@@ -29,6 +29,9 @@ struct ImportCommand: AsyncParsableCommand {
   func validate() throws {
     guard let fromEtcd else {
       guard !follow else { throw ValidationError("--follow goes with --from-etcd.") }
+      guard (etcdCacert ?? etcdCert ?? etcdKey) == nil else {
+        throw ValidationError("--etcd-cacert, --etcd-cert and --etcd-key go with --from-etcd.")
+      }
       return
     }
     guard (etcdCert == nil) == (etcdKey == nil) else {

@@ -62,7 +62,13 @@ struct LeaseKeep: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    await (try connection.client().keepLease(lease.id)).untilLost()
+    let held = try await connection.client().keepLease(lease.id)
+    await held.untilLost()
+    if let error = held.renewalError, error.code != .leaseNotFound {
+      throw CommandFailure(
+        "lease \(lease.id.number) could not be renewed in time: \(error.message)", status: .negative
+      )
+    }
     throw CommandFailure("lease \(lease.id.number) has ended", status: .negative)
   }
 }

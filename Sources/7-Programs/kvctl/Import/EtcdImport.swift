@@ -48,12 +48,14 @@ struct EtcdImport {
 
   /// Does here what is done there, until the user interrupts.
   mutating func follow() async throws(ClientError) {
+    var isFailing = false
     while !Interruption.isRequested {
       do throws(ClientError) {
         let changes = try await source.changes(after: revision)
         while !Interruption.isRequested {
           let news = try await changes.next()
           try await write(news.changes)
+          isFailing = false
           followed += news.changes.count
           revision = max(revision, news.revision)
           bar.update(share: nil, "\(Figures.grouped(followed)) changes, to revision \(revision)")
@@ -61,6 +63,11 @@ struct EtcdImport {
       } catch {
         guard !Interruption.isRequested else { break }
         guard error.retryable else { throw error }
+        if !isFailing {
+          bar.clear()
+          Terminal.complain("retrying: \(error.message)")
+        }
+        isFailing = true
         try? await Task.sleep(for: .milliseconds(500))
       }
     }

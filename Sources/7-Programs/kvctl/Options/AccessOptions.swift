@@ -33,7 +33,17 @@ struct AccessOptions: ParsableArguments {
 
   /// Where to ask; from now on this process encrypts as they need it.
   func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
-    try Dialing.encrypt(authority: authorityFile, certificate: certificateFile, key: keyFile)
+    // A command that creates or joins a cluster has chosen that cluster's CA by now.
+    let hasFlag = (authorityFile ?? certificateFile ?? keyFile) != nil
+    if !Dialing.isEncrypted || hasFlag {
+      let environment = Environment.current
+      let certificate = certificateFile ?? environment["QUOIN_CERT"]
+      // Scripts pass --cacert to keep kvctl from taking a watch's QUOIN_KEY for a file.
+      let inheritsKey = !hasFlag || certificate != nil
+      try Dialing.encrypt(
+        authority: authorityFile ?? environment["QUOIN_CACERT"], certificate: certificate,
+        key: keyFile ?? (inheritsKey ? environment.keyFile : nil))
+    }
     return try ConnectionOptions.places(endpoints)
   }
 
@@ -42,6 +52,7 @@ struct AccessOptions: ParsableArguments {
     let places = try places(endpoints)
     if ClientCredentials.ofProcess == nil {
       ClientCredentials.ofProcess = try SignIn.credentials(user, places)
+      ClientCredentials.reloadOfProcess { [user] in SignIn.reloaded(user, places) }
     }
     return places
   }

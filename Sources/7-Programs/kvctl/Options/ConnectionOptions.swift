@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import BinaryCodec
-internal import Glibc
+internal import ClientProtocol
 internal import KeyValueClient
 internal import NetworkTypes
 
@@ -24,23 +24,14 @@ struct ConnectionOptions: ParsableArguments {
 
   /// The endpoints given, or found in the environment, or those of this machine.
   static func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
-    if !Dialing.isEncrypted {
-      try Dialing.encrypt(
-        authority: variable("QUOIN_CACERT"), certificate: variable("QUOIN_CERT"),
-        key: Environment.current.keyFile)
-    }
     let sockets = ListeningSocket.all()
-    let named = try named(endpoints ?? variable("QUOIN_ENDPOINTS"))
+    let named = try named(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
     let found = named ?? Self.usual(sockets)
     Dialing.encrypt(asNodesAt: found, sockets)
     if found.contains(where: \.isSecure), !Dialing.isEncrypted {
-      Dialing.encrypt(ClientEncryption())
+      Dialing.encrypt(ClientCertificates(ClientEncryption()))
     }
     return Dialing.secured(found)
-  }
-
-  private static func variable(_ name: String) -> String? {
-    getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
   }
 
   private static func named(_ text: String?) throws(CommandFailure) -> [Endpoint]? {
@@ -80,7 +71,11 @@ struct ConnectionOptions: ParsableArguments {
   }
 
   func configuration() throws(CommandFailure) -> ClientConfiguration {
-    ClientConfiguration(toward: try resolved(), deadline: timeout.duration)
+    var configuration = ClientConfiguration(toward: try resolved(), deadline: timeout.duration)
+    configuration.onOutage = { error in
+      Terminal.complain(error.map { "retrying: \($0.message)" } ?? "the cluster responds again")
+    }
+    return configuration
   }
 
   func client() throws(CommandFailure) -> KeyValueClient { KeyValueClient(try configuration()) }

@@ -9,16 +9,18 @@ internal import Synchronization
 /// other without saying so.
 enum Dialing {
   /// Nil: connections are plain.
-  private static let encryption = Mutex<ClientEncryption?>(nil)
+  private static let encryption = Mutex<ClientCertificates?>(nil)
 
   static var isEncrypted: Bool { encryption.withLock { $0 != nil } }
 
-  static func encrypt(_ chosen: ClientEncryption) { encryption.withLock { $0 = chosen } }
+  static func encrypt(_ chosen: ClientCertificates) { encryption.withLock { $0 = chosen } }
 
   /// What a benchmark needs, which has its own connections.
-  static var transport: Encryption { Encryption(settings) }
+  static var transport: Encryption { Encryption(following: { settings }) }
 
-  static var settings: ClientEncryption { encryption.withLock { $0 } ?? ClientEncryption() }
+  static var settings: ClientEncryption {
+    encryption.withLock { $0 }?.current() ?? ClientEncryption()
+  }
 
   /// The same endpoints, encrypted if this process encrypts.
   static func secured(_ endpoints: [Endpoint]) -> [Endpoint] {
@@ -35,13 +37,7 @@ enum Dialing {
     authority: String?, certificate: String?, key: String?
   ) throws(CommandFailure) {
     guard authority != nil || certificate != nil || key != nil else { return }
-    guard (certificate == nil) == (key == nil) else {
-      throw CommandFailure("--cert and --key belong together: give both", status: .usage)
-    }
-    encrypt(
-      ClientEncryption(
-        authority: try authority.map(text), certificate: try certificate.map(text),
-        key: try key.map(text)))
+    encrypt(try ClientCertificates(authority: authority, certificate: certificate, key: key))
   }
 
   static func text(_ path: String) throws(CommandFailure) -> String {
@@ -70,8 +66,8 @@ enum Dialing {
   /// The same for the node whose data is there, and which runs.
   static func encrypt(asNodeIn data: String) {
     let folder = CertificateFolder(in: data)
-    guard let modes = try? folder.applied().modes, modes.clients != .off,
-      let found = try? encryption(of: folder)
+    guard !isEncrypted, let modes = try? folder.applied().modes, modes.clients != .off,
+      let found = try? ClientCertificates(of: folder, at: Date())
     else { return }
     encrypt(found)
   }
@@ -81,24 +77,10 @@ enum Dialing {
     let folder = CertificateFolder(in: data)
     do {
       guard !isEncrypted, try folder.wanted().clients != .off else { return }
-      encrypt(try encryption(of: folder))
+      encrypt(try ClientCertificates(of: folder, at: Date()))
     } catch {
       throw CommandFailure("\(error)")
     }
-  }
-
-  /// Who may read the authority's key may do everything, and says so: as user root, with a
-  /// certificate that is kept nowhere.
-  static func encryption(of folder: CertificateFolder) throws -> ClientEncryption {
-    var input = try TextInput(folder.authorityFile)
-    var found = ClientEncryption(
-      authority: String(decoding: try input.readAll(limit: 1 << 20), as: UTF8.self))
-    if let authority = try? folder.authority() {
-      let root = try authority.issue(to: .user("root"), at: Date(), life: 3600)
-      found.certificate = try root.chainText
-      found.key = root.keyText
-    }
-    return found
   }
 }
 
@@ -109,6 +91,6 @@ extension ClientConfiguration {
   ) {
     self.init(
       endpoints: Dialing.secured(endpoints), deadline: deadline, replyTimeout: replyTimeout)
-    encryption = Dialing.settings
+    encryptionSource = { Dialing.settings }
   }
 }

@@ -51,7 +51,7 @@ enum Departure {
 
   private static func words(_ failure: ExchangeFailure) -> String {
     switch failure {
-    case .notSent(let why), .lost(let why): why
+    case .notSent(let why), .tlsRejected(let why), .lost(let why): why
     case .timedOut: "no reply in time"
     case .replyTooLarge: "a reply that is too long"
     }

@@ -9,7 +9,7 @@ enum SignIn {
   static func credentials(
     _ user: String?, _ endpoints: [Endpoint]
   ) throws(CommandFailure) -> ClientCredentials? {
-    guard let text = user ?? variable("QUOIN_USER") else {
+    guard let text = user ?? Environment.current["QUOIN_USER"] else {
       return LoginFile.token(for: endpoints).map { .token($0) }
     }
     let (name, password) = try nameAndPassword(text)
@@ -22,21 +22,26 @@ enum SignIn {
     return (String(text[..<colon]), String(text[text.index(after: colon)...]))
   }
 
-  private static func variable(_ name: String) -> String? {
-    getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+  /// The same again, as far as that needs no prompt: after another `kvctl login`, or a change of
+  /// the password file.
+  static func reloaded(_ user: String?, _ endpoints: [Endpoint]) -> ClientCredentials? {
+    let isNamed = (user ?? Environment.current["QUOIN_USER"]) != nil
+    let hasFile = Environment.current["QUOIN_PASSWORD_FILE"].map(InputFile.canBeReread) ?? false
+    return !isNamed || hasFile ? try? credentials(user, endpoints) : nil
   }
 
   /// From the file that the environment names, or from whoever sits at the terminal.
   static func password(of user: String) throws(CommandFailure) -> String {
-    guard let file = variable("QUOIN_PASSWORD_FILE") else {
+    guard let file = Environment.current["QUOIN_PASSWORD_FILE"] else {
       return try Terminal.askSecret("Password of \(user): ")
     }
     return try read(file)
   }
 
   static func read(_ file: String) throws(CommandFailure) -> String {
-    guard let bytes = try? InputFile(file).readAll(limit: 4096) else {
-      throw CommandFailure("cannot read the password in \(file)")
+    let bytes: ArraySlice<UInt8>
+    do throws(CommandFailure) { bytes = try InputFile(file).readAll(limit: 4096) } catch {
+      throw CommandFailure("cannot read the password: \(error.message)")
     }
     return String(decoding: bytes.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
   }
@@ -64,7 +69,7 @@ enum LoginFile {
   }
 
   private static func name(_ endpoints: [Endpoint]) -> String {
-    endpoints.map(\.description).joined(separator: ",")
+    endpoints.map { ($0.isSecure ? "https://" : "") + $0.description }.joined(separator: ",")
   }
 
   private static func lines() -> [(cluster: String, token: String)] {
@@ -75,10 +80,15 @@ enum LoginFile {
     }
   }
 
-  /// Whether a token that was kept under a name may be shown at all of these.
+  /// Whether a token stored under a name may be sent to all of these. One that was obtained over
+  /// TLS is never sent in the clear.
   static func isGood(_ cluster: String, at endpoints: [Endpoint]) -> Bool {
-    let known = cluster.split(separator: ",").map(String.init)
-    return endpoints.allSatisfy { known.contains($0.description) }
+    let known = cluster.split(separator: ",").compactMap { Endpoint($0) }
+    return endpoints.allSatisfy { endpoint in
+      known.contains {
+        $0.description == endpoint.description && (endpoint.isSecure || !$0.isSecure)
+      }
+    }
   }
 
   static func token(for endpoints: [Endpoint]) -> String? {
@@ -89,8 +99,10 @@ enum LoginFile {
   static func keep(_ token: String?, for endpoints: [Endpoint]) throws(CommandFailure) {
     guard let path else { throw CommandFailure("HOME is not set: there is no place for a token") }
     let name = name(endpoints)
+    // Logging out removes a token whether or not it was obtained over TLS.
+    let secured = endpoints.compactMap { Endpoint("https://\($0)") }
     var kept = lines().filter {
-      token == nil ? !isGood($0.cluster, at: endpoints) : $0.cluster != name
+      token == nil ? !isGood($0.cluster, at: secured) : $0.cluster != name
     }
     if let token { kept.append((name, token)) }
     let text = kept.map { "\($0.cluster) \($0.token)\n" }.joined()

@@ -27,6 +27,12 @@ struct InputFile: ~Copyable {
 
   deinit { if isOwned { try? descriptor.close() } }
 
+  /// Whether `path` is a regular file: a pipe or standard input can be read only once.
+  static func canBeReread(_ path: String) -> Bool {
+    var status = stat()
+    return path != "-" && stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+  }
+
   /// Whether everything can be read a second time.
   var isRepeatable: Bool { start != nil }
 

@@ -23,6 +23,19 @@ final class AuditLog: Sendable {
     pool.start()
   }
 
+  /// Throws unless the file can be written. A full disk does not keep a node from starting.
+  static func check(_ path: String) throws(StartFault) {
+    let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC | O_NONBLOCK, 0o600)
+    let code = errno
+    if file >= 0 { close(file) }
+    // ENXIO: a FIFO whose reader has not started yet.
+    guard file < 0, ![ENOSPC, EDQUOT, ENXIO].contains(code) else { return }
+    throw .unusable(
+      "audit.file",
+      reason: "cannot open \(path): \(String(cString: strerror(code))); its directory must exist, "
+        + "and be writable for the node's user")
+  }
+
   func stop() { pool.shutdownGracefully { _ in } }
 
   /// - Parameters:

@@ -24,6 +24,7 @@ struct NodeService: Service {
     let lock = try DirectoryLock(directory: configuration.data, birth: process_birth_of)
     defer { withExtendedLifetime(lock) {} }
     if lock.isCopied { warnOfCopy() }
+    if let file = configuration.auditFile { try AuditLog.check(file) }
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let loop = group.next()
     let security = try await loop.submit { [configuration, log] in

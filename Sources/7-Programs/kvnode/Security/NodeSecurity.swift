@@ -28,7 +28,7 @@ final class NodeSecurity {
     self.settings = settings
     self.loop = loop
     self.log = log
-    let look = try SecurityLook(settings, nil, since: nil, plain: 0)
+    let look = try SecurityLook(settings, nil, previous: .off, since: nil, plain: 0)
     take(look)
   }
 
@@ -55,11 +55,11 @@ final class NodeSecurity {
 
   private func look() {
     let this = NIOLoopBound(self, eventLoop: loop)
-    let (settings, certificates) = (settings, certificates)
+    let (settings, certificates, modes) = (settings, certificates, modes)
     let since = hub?.ownMembership?.number
     let plain = hub?.plainConnections ?? 0
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
-      try SecurityLook(settings, certificates, since: since, plain: plain)
+      try SecurityLook(settings, certificates, previous: modes, since: since, plain: plain)
     }.whenComplete { result in
       switch result {
       case .success(let look): this.value.take(look)
@@ -69,6 +69,7 @@ final class NodeSecurity {
   }
 
   private func take(_ look: SecurityLook) {
+    lastFault = nil
     for note in look.notes { tell(note) }
     certificates = look.certificates
     if look.modes != modes {

@@ -11,13 +11,22 @@ struct SecurityLook: Sendable {
 
   /// - Parameters:
   ///   - known: what the node uses now.
+  ///   - previous: the modes in use.
   ///   - since: the membership that it belongs to.
   ///   - plain: connections with members that anybody can read.
   init(
-    _ settings: SecuritySettings, _ known: NodeCertificates?, since: UInt64?, plain: Int
+    _ settings: SecuritySettings, _ known: NodeCertificates?, previous: EncryptionModes,
+    since: UInt64?, plain: Int
   ) throws {
     let folder = settings.wishes.folder
-    let modes = settings.modes(wanted: try folder.wanted())
+    let modes: EncryptionModes
+    do {
+      modes = try Self.modes(settings, after: previous)
+    } catch {
+      // The node goes on in its current modes, so its certificate must still be renewed.
+      _ = known?.refresh(since: since, at: Date())
+      throw error
+    }
     guard modes != .off else {
       (self.modes, certificates, notes) = (modes, known, [])
       // For people and programs that look: a full disk must not keep the node from its work.
@@ -34,5 +43,21 @@ struct SecurityLook: Sendable {
     certificates = current
     self.modes = modes
     try? folder.apply(modes, plain: plain)
+  }
+
+  private static func modes(
+    _ settings: SecuritySettings, after previous: EncryptionModes
+  ) throws -> EncryptionModes {
+    let folder = settings.wishes.folder
+    let modes = settings.modes(wanted: try folder.wanted())
+    try settings.validate(for: modes)
+    // No command turns TLS off, so files have been lost.
+    guard modes.clients != .off || previous.clients == .off,
+      modes.members != .off || previous.members == .off
+    else {
+      throw CertificateFault(
+        "\(folder.path) does not enable TLS any more: restore its files before the node restarts")
+    }
+    return modes
   }
 }

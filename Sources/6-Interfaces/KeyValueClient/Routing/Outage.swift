@@ -1,0 +1,45 @@
+internal import ClientProtocol
+
+/// Consecutive failures of one operation. A watch or a wait for a lock has no deadline to end it,
+/// so this reports a long outage, and tells when retrying is futile.
+struct Outage: Sendable {
+  private let deadline: Duration
+  private let report: (@Sendable (ClientError?) -> Void)?
+  private var start: ContinuousClock.Instant?
+  private var rejection: (first: ContinuousClock.Instant, latest: AttemptFailure)?
+  private var isReported = false
+
+  init(_ configuration: ClientConfiguration) {
+    deadline = configuration.deadline
+    report = configuration.onOutage
+  }
+
+  /// Records a failure.
+  /// - Returns: whether to give up, because TLS handshakes have been rejected for too long.
+  mutating func record(_ failure: AttemptFailure, at now: ContinuousClock.Instant) -> Bool {
+    let start = start ?? now
+    self.start = start
+    if failure.isTLSRejection {
+      let first = rejection?.first ?? now
+      rejection = (first, failure)
+      if now - first >= deadline * Limits.rejectedDeadlines { return true }
+    } else if failure.isFromServer {
+      // Some node accepts this client, and may serve it soon.
+      rejection = nil
+    }
+    if !isReported, now - start >= deadline {
+      isReported = true
+      report?(cause(of: failure).error)
+    }
+    return false
+  }
+
+  /// A rejected handshake at one endpoint explains more than that the next one is down.
+  func cause(of failure: AttemptFailure) -> AttemptFailure { rejection?.latest ?? failure }
+
+  /// The operation works again.
+  mutating func end() {
+    if isReported { report?(nil) }
+    (start, rejection, isReported) = (nil, nil, false)
+  }
+}

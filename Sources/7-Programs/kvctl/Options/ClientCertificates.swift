@@ -1,0 +1,84 @@
+internal import Certificates
+internal import FoundationEssentials
+internal import KeyValueClient
+internal import Synchronization
+
+/// kvctl's TLS material as it is now. It is asked for at each new connection, because a watch or a
+/// lock can outlive a certificate.
+final class ClientCertificates: Sendable {
+  private let load: @Sendable (_ previous: ClientEncryption, Date) throws -> ClientEncryption
+  private let latest: Mutex<ClientEncryption>
+
+  /// Settings that never change.
+  init(_ fixed: ClientEncryption) {
+    latest = Mutex(fixed)
+    load = { previous, _ in previous }
+  }
+
+  /// From PEM files, which may be replaced at any time. Throws unless they are usable now.
+  init(authority: String?, certificate: String?, key: String?) throws(CommandFailure) {
+    if let half = certificate ?? key, certificate == nil || key == nil {
+      let missing = key == nil ? "--key or QUOIN_KEY" : "--cert or QUOIN_CERT"
+      throw CommandFailure(
+        "a client certificate and its key belong together, but only \(half) is given: add "
+          + missing, status: .usage)
+    }
+    let first = ClientEncryption(
+      authority: try authority.map(Dialing.text), certificate: try certificate.map(Dialing.text),
+      key: try key.map(Dialing.text))
+    if let problem = Encryption.problem(with: first) {
+      let files = [authority, certificate, key].compactMap { $0 }.joined(separator: ", ")
+      throw CommandFailure("\(problem): check \(files)")
+    }
+    latest = Mutex(first)
+    load = { previous, _ in
+      ClientEncryption(
+        authority: try Self.reread(authority) ?? previous.authority,
+        certificate: try Self.reread(certificate) ?? previous.certificate,
+        key: try Self.reread(key) ?? previous.key)
+    }
+  }
+
+  /// From a node's directory. Whoever can read the CA's key can do everything, and so connects as
+  /// root, with a short-lived certificate that is never stored.
+  init(of folder: CertificateFolder, at now: Date) throws {
+    latest = Mutex(try Self.issue(from: folder, at: now))
+    let issued = Mutex(now)
+    load = { previous, now in
+      try issued.withLock { issued in
+        // In either direction, because the clock may be set back.
+        guard abs(now.timeIntervalSince(issued)) >= Limits.certificateReuse else { return previous }
+        let renewed = try Self.issue(from: folder, at: now)
+        issued = now
+        return renewed
+      }
+    }
+  }
+
+  /// While files are missing or only half replaced, the last usable ones stay in use.
+  func current(at now: Date = Date()) -> ClientEncryption {
+    latest.withLock { latest in
+      if let found = try? load(latest, now), found != latest, Encryption.problem(with: found) == nil
+      {
+        latest = found
+      }
+      return latest
+    }
+  }
+
+  private static func reread(_ path: String?) throws(CommandFailure) -> String? {
+    guard let path, InputFile.canBeReread(path) else { return nil }
+    return try Dialing.text(path)
+  }
+
+  private static func issue(from folder: CertificateFolder, at now: Date) throws -> ClientEncryption
+  {
+    var found = ClientEncryption(authority: try Dialing.text(folder.authorityFile))
+    if let authority = try? folder.authority() {
+      let root = try authority.issue(to: .user("root"), at: now, life: Limits.certificateLifetime)
+      found.certificate = try root.chainText
+      found.key = root.keyText
+    }
+    return found
+  }
+}

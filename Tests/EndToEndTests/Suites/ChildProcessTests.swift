@@ -1,0 +1,141 @@
+import ClientProtocol
+import Glibc
+import KeyValueClient
+import Testing
+
+extension EndToEnd {
+  @Suite("The programs that kvctl and kvnode run")
+  struct ChildProcessTests {
+    /// A script with a daemon that ignores every signal but SIGKILL. `$0` is a file for its pid.
+    private static let daemon = """
+      (setsid sh -c 'trap "" TERM INT HUP QUIT; echo $$ > "$0"; exec sleep 60' "$0" &)
+      until [ -s "$0" ]; do sleep 0.01; done
+      ulimit -c 0
+
+      """
+
+    private func begin(
+      _ cluster: Cluster, _ words: [String], then script: String
+    ) async throws -> (run: Cluster.Started, daemon: pid_t) {
+      let file = "\(cluster.folder.path)/pid\(cluster.nextRun())"
+      let run = try cluster.begin(
+        try #require(Programs.found).kvctl,
+        words + cluster.connection + ["--", "sh", "-c", Self.daemon + script, file])
+      return (run, try await eventually("the daemon runs") { pid_t(Folder.text(file).dropLast()) })
+    }
+
+    private func isRunning(_ pid: pid_t) -> Bool {
+      let stat = Folder.text("/proc/\(pid)/stat")
+      return !stat.isEmpty && !stat.contains(") Z ")
+    }
+
+    @Test("the whole tree ends before the next holder gets the lock, however kvctl is stopped")
+    func beforeTheNextHolder() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try await withThrowingTaskGroup { group in
+          // 0: the command exits by itself.
+          for number in [0, SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGKILL, SIGSTOP] {
+            group.addTask {
+              let name = "lock\(number)"
+              let (run, daemon) = try await begin(
+                cluster,
+                [number == SIGINT ? "elect" : "lock", name]
+                  + (number == SIGINT ? ["me"] : []) + ["--ttl", "3s"],
+                then: number == 0 ? "exit 7" : "exec sleep 60")
+              run.process.signal(number)
+              _ = try await cluster.client.lock(name, LockRequest(wait: .seconds(30)))
+              #expect(!isRunning(daemon), "after signal \(number)")
+              guard number != SIGKILL else { return }
+              run.process.signal(SIGCONT)
+              let expected = number == 0 ? 7 : number == SIGSTOP ? 3 : 128 + number
+              #expect(try await run.process.waitUntilEnded() == .exit(expected))
+            }
+          }
+          try await group.waitForAll()
+        }
+      }
+    }
+
+    @Test("without renewals, SIGTERM and then SIGKILL come before the lease can expire")
+    func unrenewed() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let note = cluster.folder.path + "/terminated"
+        let (run, daemon) = try await begin(
+          cluster, ["lock", "l", "--ttl", "3s", "--timeout", "500ms"],
+          then: "trap 'echo yes > \(note)' TERM; sleep 60 & wait; sleep 60")
+        try cluster.kill(1)
+        let expiry = ContinuousClock.now + .seconds(3)
+        try await Task.sleep(until: expiry)
+        #expect(!isRunning(daemon))
+        #expect(Folder.text(note) == "yes\n")
+        #expect(try await run.finish().code == 3)
+      }
+    }
+
+    @Test("a watch that is stopped ends what its commands have left running")
+    func watch() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try await cluster.client.put("k", "v")
+        let (run, daemon) = try await begin(
+          cluster, ["watch", "k", "--from", "1", "--kill-after", "100ms"], then: "true")
+        run.process.signal(SIGTERM)
+        #expect(try await run.process.waitUntilEnded() == .signal(SIGTERM))
+        #expect(!isRunning(daemon))
+      }
+    }
+
+    @Test("an interactive command reads the terminal, handles Ctrl-C, and is suspended by Ctrl-Z")
+    func terminal() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        var (master, slave): (Int32, Int32) = (0, 0)
+        try #require(openpty(&master, &slave, nil, nil, nil) == 0)
+        defer { for end in [master, slave] { close(end) } }
+        for end in [master, slave] { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+        let tty = String(cString: try #require(ttyname(slave)))
+        let (job, log) = (cluster.folder.path + "/job", cluster.folder.path + "/log")
+        let script = """
+          trap 'echo interrupted >> \(log)' INT
+          echo $$ > \(log).pid
+          until [ "$line" = end ]; do read line && echo "$line" >> \(log); done
+          """
+        try Folder.write(Array(script.utf8), to: job)
+        let shell = try cluster.begin(
+          "/usr/bin/setsid",
+          ["sh", "-c", "HISTFILE= exec bash --norc --noediting -i <>\(tty) >&0 2>&0"])
+        defer { shell.process.end() }
+        func type(_ keys: String, until done: () -> Bool) async throws {
+          #expect(write(master, keys, keys.utf8.count) == keys.utf8.count)
+          _ = try await eventually("\(keys.debugDescription) has effect") { done() ? true : nil }
+        }
+        func isStopped() -> Bool {
+          Folder.text("/proc/\(Folder.text(log + ".pid").dropLast())/stat").contains(") T ")
+        }
+        let lock = [try #require(Programs.found).kvctl, "lock", "l"] + cluster.connection
+        try await type(lock.joined(separator: " ") + " -- sh \(job)\n") {
+          !Folder.text(log + ".pid").isEmpty
+        }
+        try await type("one\n") { Folder.text(log) == "one\n" }
+        try await type("\u{3}") { Folder.text(log) == "one\ninterrupted\n" }
+        try await type("\u{1a}", until: isStopped)
+        try await type("fg; echo status $? >> \(log)\n") { !isStopped() }
+        try await type("end\n") { Folder.text(log) == "one\ninterrupted\nend\nstatus 0\n" }
+      }
+    }
+
+    @Test("backup.command inherits none of the node's sockets")
+    func sockets() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let path = cluster.folder.path
+        let script = "#!/bin/sh\nls -l /proc/self/fd > \(path)/new; mv \(path)/new \(path)/seen\n"
+        try Folder.write(Array(script.utf8), to: path + "/copy")
+        chmod(path + "/copy", 0o755)
+        try await cluster.create()
+        try cluster.start(1, ["--backup-to", path + "/b", "--backup-command", path + "/copy"])
+        try await cluster.serves()
+        try await cluster.client.put("k", "v")
+        _ = try await eventually("the program has run") { Folder.text(path + "/seen").first }
+        #expect(!Folder.text(path + "/seen").contains("socket:"))
+      }
+    }
+  }
+}

@@ -1,0 +1,60 @@
+import Certificates
+import Foundation
+import KeyValueClient
+import Testing
+
+@testable import kvctl
+
+@Suite("kvctl's certificates")
+struct ClientCertificatesTests {
+  private let now = Date()
+
+  private func issue() throws -> (certificate: String, key: String) {
+    let issued = try Authority(at: now).issue(to: .user("ann"), at: now)
+    return (try issued.chainText, issued.keyText)
+  }
+
+  @Test("its own certificate is renewed before it expires, and when the clock is set back")
+  func renewal() throws {
+    let data = NSTemporaryDirectory() + "kvctl-test-" + UUID().uuidString
+    try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: false)
+    defer { try? FileManager.default.removeItem(atPath: data) }
+    let folder = CertificateFolder(in: data)
+    try folder.write(Authority(at: now), for: .node(1, since: 0), hosts: [], at: now)
+    let certificates = try ClientCertificates(of: folder, at: now)
+    let seen = [0, 1, 1800, -7200].map { certificates.current(at: now + $0).certificate }
+    #expect(seen[0] != nil && seen[0] == seen[1])
+    #expect(Set(seen).count == 3)
+  }
+
+  @Test("replaced files are used once certificate and key match again")
+  func rotation() throws {
+    let (old, new) = (try issue(), try issue())
+    let (certificate, key) = (try TemporaryFile(old.certificate), try TemporaryFile(old.key))
+    let certificates = try ClientCertificates(
+      authority: nil, certificate: certificate.path, key: key.path)
+    try new.certificate.write(toFile: certificate.path, atomically: true, encoding: .utf8)
+    #expect(certificates.current().certificate == old.certificate)
+    try new.key.write(toFile: key.path, atomically: true, encoding: .utf8)
+    #expect(certificates.current() == ClientEncryption(certificate: new.certificate, key: new.key))
+    withExtendedLifetime((certificate, key)) {}
+  }
+
+  @Test("unusable files are rejected before anything is sent, by name")
+  func unusable() throws {
+    let (certificate, key) = (
+      try TemporaryFile(issue().certificate), try TemporaryFile(issue().key)
+    )
+    func message(_ authority: String?, _ certificate: String?, _ key: String?) -> String {
+      #expect(throws: CommandFailure.self) {
+        try ClientCertificates(authority: authority, certificate: certificate, key: key)
+      }?.message ?? ""
+    }
+    #expect(message(nil, certificate.path, nil).contains("add --key"))
+    #expect(message(nil, nil, key.path).contains("add --cert"))
+    #expect(message(nil, certificate.path, key.path).contains("does not belong"))
+    #expect(message(key.path, nil, nil).contains("is not PEM: check \(key.path)"))
+    #expect(message("/no/such/file", nil, nil).contains("/no/such/file"))
+    withExtendedLifetime((certificate, key)) {}
+  }
+}
