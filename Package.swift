@@ -322,7 +322,9 @@ let package = Package(
     tests("ClientProtocolTests", of: vocabulary + ["ClientProtocol"]),
     tests("RaftCoreTests", of: vocabulary + ["RaftCore"]),
     tests("WriteAheadLogTests", of: vocabulary + ["EntryFormat", "WriteAheadLog"]),
-    tests("KeyValueStoreTests", of: vocabulary + ["ClientProtocol", "KeyValueStore"]),
+    tests(
+      "KeyValueStoreTests",
+      of: vocabulary + ["NetworkTypes", "EntryFormat", "ClientProtocol", "KeyValueStore"]),
     tests(
       "PeerProtocolTests", of: vocabulary + ["NetworkTypes", "EntryFormat", "PeerProtocol"]),
     tests("NetworkTypesTests", of: ["Determinism", "NetworkTypes"]),
@@ -378,6 +380,7 @@ let package = Package(
       of: vocabulary + [
         "ClientProtocol", "EntryFormat", "WriteAheadLog", "KeyValueStore", "NetworkTypes",
         "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses", "Certificates",
+        "JSONText",
       ], outside: arguments),
     tests(
       "NodeRuntimeTests",

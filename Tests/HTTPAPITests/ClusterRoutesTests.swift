@@ -78,7 +78,7 @@ struct ClusterRoutesTests {
   func limits() throws {
     let response = try get("/v1/cluster/limits")
     #expect(response.member("key_bytes") == "4096")
-    #expect(response.member("value_bytes") == "1048576")
+    #expect(response.member("value_bytes") == "1572864")
     #expect(response.member("transaction_operations") == "128")
   }
 

@@ -128,7 +128,7 @@ struct TransactionRoutesTests {
 
   @Test("values inside a transaction have the same limit")
   func valueLimit() throws {
-    let value = String(repeating: "v", count: (1 << 20) + 1)
+    let value = String(repeating: "v", count: (1536 << 10) + 1)
     let response = try post("/v1/txn", #"{"success":[{"put":{"key":"a","value":"\#(value)"}}]}"#)
       .response()
     #expect(response.status == 413)

@@ -32,6 +32,21 @@ struct EtcdSourceTests {
     #expect(try await source.timeToLive(of: 5) == nil)
   }
 
+  @Test("a negative lease id is kept, and a revision counts only with its last fragment")
+  func fragments() async throws {
+    let event = #"{"kv":{"key":"YQ==","mod_revision":"11","lease":"-5"}}"#
+    let text = [#","fragment":true"#, ""].map { #"{"result":{"events":[\#(event)]\#($0)}}\#n"# }
+      .joined()
+    let server = try await ScriptedServer.start { _, _ in
+      .raw("HTTP/1.1 200 OK\r\nContent-Length: \(text.utf8.count)\r\n\r\n\(text)")
+    }
+    let changes = try await EtcdSource(server.endpoint, deadline: .seconds(5)).changes(after: 9)
+    let first = try await changes.next()
+    guard case .put(let item)? = first.changes.first else { return #expect(Bool(false)) }
+    #expect(first.revision == 10 && item.lease == UInt64(bitPattern: -5))
+    #expect(try await changes.next().revision == 11)
+  }
+
   @Test("changes in their order, until the watch is cancelled because they are not kept")
   func changes() async throws {
     let lines = [

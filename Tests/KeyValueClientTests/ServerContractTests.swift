@@ -166,7 +166,7 @@ struct ServerContractTests {
     #expect(try await client.transferLeadership(to: NodeID(3)) == NodeID(3))
     #expect(try await client.transferLeadership(to: nil) == NodeID(2))
     #expect(try await client.takeSnapshot().bytes == 4096)
-    #expect(try await client.longestRecord() == (4 << 10, 1 << 20))
+    #expect(try await client.longestRecord() == (4 << 10, 1536 << 10))
   }
 
   @Test("a node's own word and the members are understood, and each change is asked for")

@@ -1,8 +1,7 @@
 internal import Determinism
 
 /// Bounds of the binary forms. They only keep damaged or hostile bytes from costing memory or
-/// stack: what a client may send is limited, more tightly and configurably, where requests are
-/// parsed.
+/// stack: what a client may store is limited more tightly by `SizeLimits`.
 enum Limits {
   /// The one version that is written and read.
   static let formatVersion: UInt8 = 1

@@ -77,6 +77,7 @@ public struct Store: Sendable {
     case .level(let level):
       advance(to: entry.index, time: entry.logTime)
       contents.level = max(contents.level, level)
+      if contents.level >= OperationTable.uniqueNames { contents.operations.removeDuplicates() }
       // Of the revisions before nobody knows the time.
       contents.moments.note(
         contents.revision, in: contents.appliedTime.milliseconds / 1000,

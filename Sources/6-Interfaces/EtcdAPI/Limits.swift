@@ -1,11 +1,14 @@
+internal import ClientProtocol
+
 /// What the API accepts and holds at most; etcd's own figures where it has one.
 enum Limits {
-  /// Longest message of a client: a request of the longest size, and 512 KiB around it.
+  /// Longest message of a client: etcd's 1.5 MiB for a request, and 512 KiB around it.
   static let messageBytes = 2 << 20
-  /// Longest request that goes into the log.
-  static let requestBytes = 1536 << 10
+  /// Longest command: the largest value, in a transaction that compares, puts and reads the longest
+  /// key, as Kubernetes writes.
+  static let requestBytes = SizeLimits.valueBytes + 4 * SizeLimits.keyBytes
   /// Comparisons, and steps of a branch; a nested transaction has what the outer one leaves.
-  static let transactionSteps = 128
+  static let transactionSteps = SizeLimits.transactionOperations
   /// Comparisons and steps at all levels together: what a log entry can hold.
   static let commandSteps = 1024
   /// A request together with the values that `ignore_value` keeps: as large as a body of /v1.
@@ -28,8 +31,6 @@ enum Limits {
   /// Transactions inside one another: what the log's form takes, less one in which the others stand
   /// when a put keeps a value.
   static let nesting = 7
-  /// Longest key: what /v1 can name, and a tree node should carry.
-  static let keyBytes = 4 << 10
   /// Milliseconds that the cluster may take when the client names no time: what etcd takes.
   static let patience: UInt32 = 7000
   static let patienceMost: UInt32 = 60_000

@@ -1,16 +1,15 @@
+internal import ClientProtocol
+
 /// What the API accepts, holds and waits for at most. Whoever makes a server may set every number;
 /// `/v1/cluster/limits` reports them.
 package struct Limits: Hashable, Sendable {
-  /// Longest key. A key stands in every path, cursor and tree node; 4 KiB is the longest file
-  /// path and half of the 8 KiB that proxies commonly grant a request line, percent-encoding aside.
-  package var keyBytes = 4 << 10
-  /// Longest value. A sixteenth of the largest entry: one value never fills a log segment or a
-  /// frame between nodes.
-  package var valueBytes = 1 << 20
-  /// Comparisons and steps of a transaction, nested ones included; etcd's default.
-  package var transactionOperations = 128
-  /// Longest body. A transaction may carry a few of the largest values, not 128 of them: one entry
-  /// must stay a fraction of a log segment. Base64 and escapes cost up to a third more.
+  /// See `SizeLimits`; only tests choose others.
+  package var keyBytes = SizeLimits.keyBytes
+  package var valueBytes = SizeLimits.valueBytes
+  /// Comparisons and steps of a transaction, nested ones included.
+  package var transactionOperations = SizeLimits.transactionOperations
+  /// Longest body. It holds the largest value as base64, but not 128 of them: one entry must stay a
+  /// fraction of a log segment.
   package var bodyBytes = 4 << 20
 
   /// Longest request line and longest single header. A key of `keyBytes` is three times as long
@@ -103,6 +102,9 @@ package struct Limits: Hashable, Sendable {
   static let sessionUses = 100_000
   /// Keys that are named one by one in one read: etcd's bound of a transaction.
   static let keysAtOnce = 128
+  /// Longest `host:port` of a member: a DNS name, brackets and a port. The log cannot be read with
+  /// one of more than 300 bytes, and a port may be padded with any number of zeros.
+  static let memberAddressBytes = 261
 
   package init() {}
 }

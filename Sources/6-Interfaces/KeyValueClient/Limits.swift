@@ -3,6 +3,9 @@ enum Limits {
   /// Bytes of a reply's body. A page of the range API is at most 8 MiB by the server's limits; four
   /// times that leaves room for base64 and JSON, and keeps a broken server from filling the memory.
   static let replyBytes = 32 << 20
+  /// A key or value up to this length is sent as text whatever its escapes cost, so that requests
+  /// stay readable.
+  static let plainTextBytes = 64
   /// For so long a watch of etcd may say nothing: it tells its progress every ten minutes.
   static let etcdSilence: Duration = .seconds(1500)
   /// Requests in flight on one client. Each holds a connection and its buffers, about 100 KiB at

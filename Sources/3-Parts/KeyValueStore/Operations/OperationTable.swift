@@ -33,6 +33,11 @@ struct OperationTable: StateTable {
     case answered(CommandResult)
   }
 
+  /// From this level on a name is in the table once. Before it, a command that settles its own
+  /// idempotency key adds the name twice, which stops the expiry of all later names and makes
+  /// snapshots inconsistent.
+  static let uniqueNames = Level(4)
+
   private var operations = ChunkedMap<OperationName, Operation>()
   /// Oldest first.
   private var ages = ChunkedQueue<OperationName?>()
@@ -129,6 +134,19 @@ struct OperationTable: StateTable {
       bytes -= Self.size(name, oldest)
       operationHash &-= Self.hash(name, oldest)
     }
+  }
+
+  func contains(_ name: Bytes) -> Bool { operations[OperationName(name)] != nil }
+
+  /// Rebuilds a table that has a name twice; see `uniqueNames`.
+  mutating func removeDuplicates() {
+    guard ages.count != operations.count else { return }
+    var table = OperationTable()
+    table.clock = clock
+    for case let name? in ages where table.operations[name] == nil {
+      if let operation = operations[name] { table.add(name, operation) }
+    }
+    self = table
   }
 
   private var wait: UInt64 {
@@ -245,6 +263,17 @@ extension OperationTable {
       throw .inconsistent("the name of a write stands there twice, or there are too many")
     }
     add(name, Operation(fingerprint: fingerprint, time: time, answer: answer, owner: owner))
+  }
+
+  /// The last item came a second time; see `uniqueNames`. The record that it replaced still counts
+  /// in the hash and the size, as it does on the nodes that applied the log.
+  mutating func restoreDuplicate() throws(DecodingFault) {
+    guard let name = ages.last ?? nil, let operation = operations[name] else {
+      throw .inconsistent("the clock of the idempotency keys comes twice")
+    }
+    add(
+      name, Operation(fingerprint: 0, time: operation.time, answer: .never, owner: operation.owner))
+    operations[name] = operation
   }
 }
 

@@ -15,6 +15,12 @@ extension Store {
       let result = guarded(command)
       // What was refused for lack of room alone may succeed when it is sent again.
       if case .refused(let refusal) = result.outcome, refusal.isTemporary { return result }
+      // It settled its own idempotency key, which is recorded by that.
+      if case .settle(key.name, _) = command.operation,
+        contents.level >= OperationTable.uniqueNames, contents.operations.contains(key.name)
+      {
+        return result
+      }
       contents.operations.remember(result, for: key, of: command.caller?.name)
       return result
     }

@@ -125,9 +125,8 @@ extension RightsTable: StateTable {
     }
   }
 
-  /// `rehash` follows the last one.
+  /// `rehash` must follow the last item. After each one it would make a restart quadratic.
   mutating func restoreItem(from reader: inout ByteReader) throws(DecodingFault) {
-    defer { rehash() }
     let item = try reader.readUInt8()
     switch item {
     case Item.whole:

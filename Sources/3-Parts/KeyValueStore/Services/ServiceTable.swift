@@ -82,7 +82,7 @@ public struct ServiceTable: Sendable {
     entries[address] = entry
   }
 
-  private mutating func rehash() {
+  mutating func rehash() {
     var writer = ByteWriter()
     forEachItem { $0(&writer) }
     var hash = StateHash(seed: 32)
@@ -112,8 +112,8 @@ extension ServiceTable: StateTable {
     }
   }
 
+  /// `rehash` must follow the last item.
   mutating func restoreItem(from reader: inout ByteReader) throws(DecodingFault) {
-    defer { rehash() }
     guard try reader.readBool() else {
       drained = []
       for _ in 0..<(try reader.readCount(limit: Limits.drainedNodes)) {

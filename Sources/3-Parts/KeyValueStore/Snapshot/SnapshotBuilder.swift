@@ -54,6 +54,13 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     try contents.restore(table, version: version, from: &reader)
   }
 
+  mutating func finish(_ table: TableName) { contents.finishRestoring(table) }
+
+  /// See `OperationTable.restoreDuplicate`.
+  mutating func addDuplicateOperation() throws(DecodingFault) {
+    try contents.operations.restoreDuplicate()
+  }
+
   /// Takes the records that are whole; false: there is none.
   mutating func addRecords(from reader: inout ByteReader) throws(DecodingFault) -> Bool {
     var all = reader

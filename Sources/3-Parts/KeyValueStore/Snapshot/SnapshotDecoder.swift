@@ -5,7 +5,7 @@ internal import RaftTypes
 
 /// Builds a store from the chunks of a snapshot, however they are cut, and checks all of it:
 /// order, counts, revisions, sessions, and the state hash. Bytes may be anything; nothing traps,
-/// and memory stays within what the records need, one chunk and one record.
+/// and memory stays within what the records need, one chunk and one record or table item.
 public struct SnapshotDecoder: ~Copyable, Sendable {
   private enum Stage {
     case header
@@ -22,6 +22,8 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
   private var pending: [UInt8] = []
   /// Tables ascend, so none comes twice.
   private var lastTable: UInt8 = 0
+  /// The idempotency record that was read last, with its length, while a duplicate may follow.
+  private var lastOperation: Bytes?
 
   public init() {}
 
@@ -35,8 +37,13 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
       let before = pending.count
       pending.append(contentsOf: rest.prefix(piece))
       let read = try readItems(pending[...])
-      if read > 0 { pending = [] }
-      rest = rest.dropFirst(read > 0 ? read - before : piece)
+      if read >= before {
+        pending = []
+        rest = rest.dropFirst(read - before)
+      } else {
+        pending.removeFirst(read)
+        rest = rest.dropFirst(piece)
+      }
       piece *= 2
     }
     guard !rest.isEmpty else { return }
@@ -101,6 +108,34 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     lastTable = code
   }
 
+  private mutating func readItem(
+    of table: TableName, version: UInt8, _ reader: inout ByteReader
+  ) throws(DecodingFault) {
+    var start = reader
+    var item = ByteReader(try reader.readSized(limit: table.itemBytes))
+    // What is cut off inside an item does not come with the next chunk.
+    do throws(DecodingFault) {
+      try builder.addItem(of: table, version: version, from: &item)
+      try item.finish()
+    } catch .truncated {
+      throw .inconsistent("an item of the table \(table) ends too early")
+    }
+    guard table == .operations, builder.level < OperationTable.uniqueNames else { return }
+    lastOperation = try start.readRaw(reader.offset - start.offset)
+  }
+
+  /// Reads a second copy of the last idempotency record, if one follows. The table's item count
+  /// does not include it: see `OperationTable.restoreDuplicate`.
+  private mutating func readDuplicate(_ reader: inout ByteReader) throws(DecodingFault) {
+    guard let item = lastOperation else { return }
+    var ahead = reader
+    if item.starts(with: try ahead.readRaw(min(item.count, ahead.remaining))) {
+      _ = try reader.readRaw(item.count)
+      try builder.addDuplicateOperation()
+    }
+    lastOperation = nil
+  }
+
   // Reads one item, or many records; false: the end was reached. What is truncated is read again
   // with the next chunk.
   private mutating func step(_ reader: inout ByteReader) throws(DecodingFault) -> Bool {
@@ -113,16 +148,12 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
       try builder.addItem(of: .sessions, version: 1, from: &reader)
       stage = .releasedSessions(left: left - 1)
     case .table: try readTable(&reader)
-    case .items(_, _, left: 0): stage = .table
+    case .items where lastOperation != nil: try readDuplicate(&reader)
+    case .items(let table, _, left: 0):
+      builder.finish(table)
+      stage = .table
     case .items(let table, let version, let left):
-      var item = ByteReader(try reader.readSized(limit: Limits.fieldBytes))
-      // What is cut off inside an item does not come with the next chunk.
-      do throws(DecodingFault) {
-        try builder.addItem(of: table, version: version, from: &item)
-        try item.finish()
-      } catch .truncated {
-        throw .inconsistent("an item of the table \(table) ends too early")
-      }
+      try readItem(of: table, version: version, &reader)
       stage = .items(table, version: version, left: left - 1)
     case .records:
       if try builder.addRecords(from: &reader) { return true }

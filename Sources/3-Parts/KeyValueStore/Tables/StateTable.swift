@@ -26,6 +26,10 @@ enum TableName: UInt8, CaseIterable {
   case moments = 6
   case rights = 7
   case services = 32
+
+  /// Longest item in a snapshot. A role is one item with all its permissions, whose lengths release
+  /// 0.2.0 did not limit: only its 32-bit length bounds it.
+  var itemBytes: Int { self == .rights ? Int(UInt32.max) : Limits.fieldBytes }
 }
 
 extension StoreView {
@@ -70,6 +74,15 @@ extension StoreView {
     case .services:
       try Self.check(version, of: ServiceTable.self)
       try services.restoreItem(from: &reader)
+    }
+  }
+
+  /// Completes a table after its last item.
+  mutating func finishRestoring(_ name: TableName) {
+    switch name {
+    case .rights: rights.rehash()
+    case .services: services.rehash()
+    case .sessions, .addresses, .deletions, .leases, .operations, .moments: break
     }
   }
 

@@ -32,6 +32,11 @@ struct Questions {
     _ command: Command, byteLimit: Int = Limits.requestBytes,
     _ then: @escaping (Result<(CommandResult, Header), Status>) -> Void
   ) {
+    do throws(ClientError) {
+      try command.operation.checkSizes()
+    } catch {
+      return then(.failure(Status(error)))
+    }
     let bytes = command.encoded()[...]
     guard bytes.count <= byteLimit else { return then(.failure(.tooLarge)) }
     ask(.write(bytes)) { reply in

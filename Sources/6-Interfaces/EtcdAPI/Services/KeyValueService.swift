@@ -114,7 +114,7 @@ enum KeyValueService {
 extension PutRequest {
   func check() throws(Status) {
     guard !key.isEmpty else { throw .noKey }
-    guard key.count <= Limits.keyBytes else { throw .tooLarge }
+    guard key.count <= SizeLimits.keyBytes else { throw .tooLarge }
     guard !keepsValue || value.isEmpty else { throw .valueGiven }
     guard !keepsLease || lease == 0 else { throw .leaseGiven }
   }

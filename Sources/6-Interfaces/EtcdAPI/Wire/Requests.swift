@@ -14,7 +14,9 @@ struct KeySpan: Hashable {
 
   /// The same for a watch, which may begin with no key: with the first of all.
   func watched() throws(Status) -> KeyRange {
-    guard key.count <= Limits.keyBytes else { throw .tooLarge }
+    guard key.count <= (end.isEmpty ? SizeLimits.keyBytes : SizeLimits.boundBytes) else {
+      throw .tooLarge
+    }
     if end.isEmpty { return .key(key) }
     return KeyRange(start: key, end: end == [0] ? .unbounded : .before(end))
   }

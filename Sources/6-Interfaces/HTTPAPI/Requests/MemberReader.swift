@@ -88,6 +88,9 @@ struct MemberReader {
     guard !host.isEmpty, host.utf8.count <= 253, isBracketed || !host.contains(":"),
       host.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "/") })
     else { throw .badRequest("\(name) must be host:port, an IPv6 address in brackets") }
+    guard text.utf8.count <= Limits.memberAddressBytes else {
+      throw .exceeds("the length of the address in \(name)", Limits.memberAddressBytes)
+    }
     guard host != "0.0.0.0", host != "::" else {
       throw .badRequest("\(name) must be an address that the other members can dial")
     }

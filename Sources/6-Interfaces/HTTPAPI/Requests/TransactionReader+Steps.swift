@@ -106,8 +106,9 @@ struct RangeMembers {
   }
 
   func range(_ limits: Limits) throws(TransactionFault) -> KeyRange {
-    for bytes in [key, prefix, start, end] {
-      guard (bytes?.count ?? 0) <= limits.keyBytes else {
+    // See `SizeLimits.boundBytes`.
+    for (bytes, extra) in [(key, 0), (prefix, 0), (start, 1), (end, 1)] {
+      guard (bytes?.count ?? 0) <= limits.keyBytes + extra else {
         throw .refused(.exceeds("key_bytes", limits.keyBytes))
       }
     }

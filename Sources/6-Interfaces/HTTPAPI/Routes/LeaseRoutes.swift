@@ -4,7 +4,9 @@ internal import JSONText
 
 /// Promises with an end, and writes that are done once.
 enum LeaseRoutes {
-  static let all = [
+  static let all = leases + operations
+
+  private static let leases = [
     Route(
       .post, "/v1/leases",
       """
@@ -51,6 +53,9 @@ enum LeaseRoutes {
       let after = try request.parameters.number(.afterLease).map { LeaseID($0) }
       return .ask(.examine(.leases(after: after), try request.consistency()), .finding)
     },
+  ]
+
+  private static let operations = [
     Route(
       .get, "/v1/operations/{name}",
       """
@@ -68,6 +73,10 @@ enum LeaseRoutes {
       [.sentAgo]
     ) { request, _ throws(ClientError) in
       let ago = try request.parameters.number(.sentAgo) ?? 0
+      // Settling is idempotent by itself, and below level 4 the store would record the name twice.
+      if request.fields.reservations?.name == request.key {
+        request.fields.reservations?.name = nil
+      }
       return .ask(request.command(.settle(request.key, sentAgo: ago)), .settled)
     },
   ]

@@ -31,7 +31,7 @@ enum RightsRoutes {
         return .run { server in SteppedAnswer(request, on: server, enable(body, server)) }
       },
       Route(.post, "/v1/auth/disable", "nobody needs to sign in any more") {
-        _, _ throws(ClientError) in change([.disable])
+        _, _ throws(ClientError) in try change([.disable])
       },
       Route(
         .post, "/v1/login",
@@ -58,21 +58,24 @@ enum RightsRoutes {
       let body = try RightsBody(
         request.body, taking: [.name, .password, .roles], like: #"{"name":"ann","password":"…"}"#)
       let (user, roles) = (try body.text(.name), body.roles)
+      let changes = { (record: PasswordRecord?) -> [RightsChange] in
+        [.addUser(user, password: record)] + roles.map { .grant(role: $0, to: user) }
+      }
+      try Command.Operation.rights(changes(nil)).checkSizes()
       return .run { server in
-        let first = withRecord(of: body[.password], server) { record in
-          [.addUser(user, password: record)] + roles.map { .grant(role: $0, to: user) }
-        }
+        let first = withRecord(of: body[.password], server, changes)
         return SteppedAnswer(request, on: server, first)
       }
     },
     Route(.delete, "/v1/users/{name}", "the user gets in no more, and open watches end") {
-      request, _ throws(ClientError) in change([.removeUser(request.name)])
+      request, _ throws(ClientError) in try change([.removeUser(request.name)])
     },
     Route(
       .post, "/v1/users/{name}/password", #"`{"password":"…"}`: another one; the user's tokens end"#
     ) { request, _ throws(ClientError) in
       let body = try RightsBody(request.body, taking: [.password], like: #"{"password":"…"}"#)
       let (user, password) = (request.name, body[.password] ?? [])
+      try Command.Operation.rights([.setPassword(user, nil)]).checkSizes()
       return .run { server in
         let first = withRecord(of: password, server) { [.setPassword(user, $0)] }
         return SteppedAnswer(request, on: server, first)
@@ -80,11 +83,11 @@ enum RightsRoutes {
     },
     Route(.post, "/v1/users/{name}/grant", #"`{"role":"web"}`: the user gets the role"#) {
       request, _ throws(ClientError) in
-      change([.grant(role: try request.role(), to: request.name)])
+      try change([.grant(role: request.role(), to: request.name)])
     },
     Route(.post, "/v1/users/{name}/revoke", #"`{"role":"web"}`: the user loses the role"#) {
       request, _ throws(ClientError) in
-      change([.revoke(role: try request.role(), from: request.name)])
+      try change([.revoke(role: request.role(), from: request.name)])
     },
   ]
 
@@ -95,10 +98,10 @@ enum RightsRoutes {
     Route(.post, "/v1/roles", #"`{"name":"web"}`: a role, which may do nothing yet"#) {
       request, _ throws(ClientError) in
       let body = try RightsBody(request.body, taking: [.name], like: #"{"name":"web"}"#)
-      return change([.addRole(try body.text(.name))])
+      return try change([.addRole(body.text(.name))])
     },
     Route(.delete, "/v1/roles/{name}", "all users lose it") {
-      request, _ throws(ClientError) in change([.removeRole(request.name)])
+      request, _ throws(ClientError) in try change([.removeRole(request.name)])
     },
     Route(
       .post, "/v1/roles/{name}/permit",
@@ -111,7 +114,7 @@ enum RightsRoutes {
         request.body, taking: [.key, .prefix, .start, .end, .access],
         like: #"{"prefix":"web/","access":"read"}"#)
       let permission = Permission(try body.access(), on: try body.range())
-      return change([.permit(role: request.name, permission)])
+      return try change([.permit(role: request.name, permission)])
     },
     Route(
       .post, "/v1/roles/{name}/forbid",
@@ -119,12 +122,14 @@ enum RightsRoutes {
     ) { request, _ throws(ClientError) in
       let body = try RightsBody(
         request.body, taking: [.key, .prefix, .start, .end], like: #"{"prefix":"web/"}"#)
-      return change([.forbid(role: request.name, try body.range())])
+      return try change([.forbid(role: request.name, body.range())])
     },
   ]
 
-  private static func change(_ changes: [RightsChange]) -> Route.Question {
-    .ask(.command(.rights(changes)), .rightsChanged)
+  private static func change(_ changes: [RightsChange]) throws(ClientError) -> Route.Question {
+    let operation = Command.Operation.rights(changes)
+    try operation.checkSizes()
+    return .ask(.command(operation), .rightsChanged)
   }
 
   // MARK: With passwords, which take their time

@@ -38,7 +38,7 @@ extension JSONWriter {
     case .version(let number): member("version", number)
     case .createRevision(let revision): member("create_revision", revision.number)
     case .modRevision(let revision): member("mod_revision", revision.number)
-    case .value(let bytes): member("value", data: bytes)
+    case .value(let bytes): member("value", or: "value_b64", bytes)
     case .lease(let number): member("lease", number)
     }
     endObject()
@@ -72,8 +72,8 @@ extension JSONWriter {
 
   private mutating func value(_ put: Put) {
     beginObject()
-    member("key", data: put.key)
-    member("value", data: put.value)
+    member("key", or: "key_b64", put.key)
+    member("value", or: "value_b64", put.value)
     if let lease = put.lease { member("lease", lease.number) }
     if put.wantsPrevious { member("prev", true) }
     endObject()
@@ -96,12 +96,35 @@ extension JSONWriter {
 
   private mutating func members(of range: KeyRange) {
     switch range.end {
-    case .single: member("key", data: range.start)
+    case .single: member("key", or: "key_b64", range.start)
     case .unbounded where range.start.isEmpty: member("prefix", "")
-    case .unbounded: member("start", data: range.start)
+    case .unbounded: member("start", or: "start_b64", range.start)
     case .before(let end):
-      member("start", data: range.start)
-      member("end", data: end)
+      member("start", or: "start_b64", range.start)
+      member("end", or: "end_b64", end)
     }
+  }
+
+  /// Text, or base64 where escapes would make the text longer: a control character takes six bytes,
+  /// and the largest value must fit into a request body whatever it holds.
+  private mutating func member(_ text: StaticString, or base64: StaticString, _ data: Bytes) {
+    guard data.count > Limits.plainTextBytes, Self.escapeBytes(in: data) > data.count / 3 else {
+      return member(text, data: data)
+    }
+    name(base64)
+    value(text: Base64.encoded(data)[...])
+  }
+
+  /// How many bytes escapes add to `data`.
+  private static func escapeBytes(in data: Bytes) -> Int {
+    var extra = 0
+    for byte in data {
+      switch byte {
+      case 0x08, 0x09, 0x0a, 0x0c, 0x0d, UInt8(ascii: "\""), UInt8(ascii: "\\"): extra += 1
+      case ..<0x20: extra += 5
+      default: break
+      }
+    }
+    return extra
   }
 }

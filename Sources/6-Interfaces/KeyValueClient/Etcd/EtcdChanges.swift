@@ -10,12 +10,13 @@ package struct EtcdChanges: Sendable {
     case delete(Bytes)
   }
 
-  /// Whole revisions.
+  /// The changes of one response. The last revision may continue in the next one.
   package struct News: Sendable {
     package var changes: [Change] = []
     /// Everything up to it was told; 0: that is not said here.
     package var revision: UInt64 = 0
     fileprivate var hasBegun = false
+    fileprivate var isFragment = false
     fileprivate var compacted: UInt64 = 0
     fileprivate var isCanceled = false
   }
@@ -58,6 +59,8 @@ package struct EtcdChanges: Sendable {
       }
       // What was missed is still to come then.
       if news.hasBegun { news.revision = 0 }
+      // A watch that is opened again must repeat the revision of which a part is missing.
+      if news.isFragment, news.revision > 0 { news.revision -= 1 }
       return news
     }
   }
@@ -68,6 +71,7 @@ package struct EtcdChanges: Sendable {
     switch name {
     case "header": news.revision = try EtcdText.revision(&scanner)
     case "created": news.hasBegun = try scanner.readBool()
+    case "fragment": news.isFragment = try scanner.readBool()
     case "canceled": news.isCanceled = try scanner.readBool()
     case "compact_revision": news.compacted = try EtcdText.number(&scanner)
     case "events":

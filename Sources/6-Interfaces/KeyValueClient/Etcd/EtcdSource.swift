@@ -58,7 +58,7 @@ package struct EtcdSource: Sendable {
   /// What a lease is granted for, in seconds; nil when it has ended.
   package func timeToLive(of lease: UInt64) async throws(ClientError) -> UInt64? {
     let (granted, isAlive) = try await ask(
-      "/v3/kv/lease/timetolive", #"{"ID":"\#(lease)"}"#
+      "/v3/kv/lease/timetolive", #"{"ID":"\#(Int64(bitPattern: lease))"}"#
     ) { name, scanner, found throws(JSONFault) in
       switch name {
       case "grantedTTL": found.0 = try EtcdText.number(&scanner)
@@ -73,11 +73,12 @@ package struct EtcdSource: Sendable {
     return isAlive && granted > 0 ? granted : nil
   }
 
-  /// Every change behind a revision, for as long as somebody takes them.
+  /// Every change behind a revision, for as long as somebody takes them. Without fragments etcd
+  /// sends up to 1,000 revisions in one response, however large they are.
   package func changes(after revision: UInt64) async throws(ClientError) -> EtcdChanges {
     let body = """
       {"create_request":{"key":"AA==","range_end":"AA==","start_revision":"\(revision + 1)",\
-      "progress_notify":true}}
+      "progress_notify":true,"fragment":true}}
       """
     do throws(AttemptFailure) {
       let stream = try await LineStream.open(

@@ -6,7 +6,9 @@ internal import JSONText
 enum EtcdText {
   static func number(_ scanner: inout JSONScanner) throws(JSONFault) -> UInt64 {
     guard try scanner.peek() == .string else { return try scanner.readUInt64() }
-    return UInt64(try scanner.readString()) ?? 0
+    let text = try scanner.readString()
+    // Lease ids are signed in etcd, and a client may choose a negative one.
+    return UInt64(text) ?? Int64(text).map { UInt64(bitPattern: $0) } ?? 0
   }
 
   /// Of a header.

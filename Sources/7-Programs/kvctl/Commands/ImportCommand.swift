@@ -104,8 +104,10 @@ struct ImportCommand: AsyncParsableCommand {
         "copied \(Figures.counted(work.copied, "key")), as they were at etcd's revision "
           + "\(work.revision)")
       try printer.flush()
+      try work.checkComplete()
       guard follow else { return work }
       try await work.follow()
+      try work.checkComplete()
       try printer.line(
         "followed \(Figures.grouped(work.followed)) changes: everything up to etcd's revision "
           + "\(work.revision) is here")

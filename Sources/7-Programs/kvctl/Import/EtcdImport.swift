@@ -9,14 +9,11 @@ struct EtcdImport {
   private let leases: CopiedLeases
   private(set) var copied = 0
   private(set) var followed = 0
+  /// Puts that were skipped because they exceed `SizeLimits`.
+  private var skipped = 0
   /// Everything up to this revision of etcd's is here.
   private(set) var revision: UInt64 = 0
   private var bar = ProgressBar()
-
-  /// What a node takes in one transaction.
-  private static let steps = 128
-  private static let bytes = 1 << 20
-  private static let page = 500
 
   init(_ source: EtcdSource, _ client: KeyValueClient, _ leases: CopiedLeases) {
     self.source = source
@@ -26,19 +23,22 @@ struct EtcdImport {
 
   /// The keys as they are at one revision.
   mutating func copy() async throws(ClientError) {
-    var (start, limit): (Bytes, Int) = ([0], Self.page)
+    var (start, size): (Bytes, PageSize) = ([0], PageSize())
     while !Interruption.isRequested {
       let page: EtcdSource.Page
       do throws(ClientError) {
-        page = try await source.page(from: start, at: revision, limit: limit)
+        page = try await source.page(from: start, at: revision, limit: size.keys)
       } catch {
-        guard error.code == .tooLarge, limit > 1 else { throw error }
-        limit = max(1, limit / 8)
+        // A page that is far too large may also time out, or make the server close the connection.
+        guard [.tooLarge, .timeout, .connectionLost].contains(error.code), size.shrink() else {
+          throw error
+        }
         continue
       }
       if revision == 0 { revision = page.revision }
-      try await write(page.items.map { .put($0) })
-      copied += page.items.count
+      size.received(
+        keys: page.items.count, bytes: page.items.reduce(0) { $0 + $1.key.count + $1.value.count })
+      copied += try await write(page.items.map { .put($0) })
       bar.update(share: nil, "\(Figures.grouped(copied)) keys")
       guard page.more, let last = page.items.last else { break }
       start = last.key + [0]
@@ -54,9 +54,8 @@ struct EtcdImport {
         let changes = try await source.changes(after: revision)
         while !Interruption.isRequested {
           let news = try await changes.next()
-          try await write(news.changes)
+          followed += try await write(news.changes)
           isFailing = false
-          followed += news.changes.count
           revision = max(revision, news.revision)
           bar.update(share: nil, "\(Figures.grouped(followed)) changes, to revision \(revision)")
         }
@@ -80,43 +79,55 @@ struct EtcdImport {
     return newest > revision ? newest - revision : 0
   }
 
-  private mutating func write(_ changes: [EtcdChanges.Change]) async throws(ClientError) {
-    var (steps, keys, bytes): ([Transaction.Step], Set<Bytes>, Int) = ([], [], 0)
+  /// Fails if a key was skipped. The others are copied first, so that one run names all of them.
+  func checkComplete() throws(CommandFailure) {
+    guard skipped > 0 else { return }
+    throw CommandFailure(
+      "the copy is incomplete: skipped \(Figures.counted(skipped, "key")) beyond the size limits; "
+        + "shorten or delete each in etcd, and repeat the import")
+  }
+
+  /// - Returns: how many of the changes were not skipped for their size.
+  private mutating func write(_ changes: [EtcdChanges.Change]) async throws(ClientError) -> Int {
+    let skippedBefore = skipped
+    var batch = WriteBatch()
     for change in changes {
-      let key = change.key
-      if keys.contains(key) || steps.count == Self.steps || bytes > Self.bytes {
-        try await write(steps)
-        (steps, keys, bytes) = ([], [], 0)
-      }
-      keys.insert(key)
-      switch change {
-      case .delete: steps.append(.delete(Delete(range: .key(key))))
-      case .put(let item):
-        var lease: LeaseID?
-        if item.lease != 0 {
-          // A key whose lease has ended is about to be deleted there.
-          guard try await leases.has(item.lease) else { continue }
-          lease = LeaseID(item.lease)
-        }
-        bytes += key.count + item.value.count
-        steps.append(.put(Put(key: key, value: item.value, lease: lease)))
-      }
+      guard let next = try await translate(change) else { continue }
+      if !batch.hasRoom(for: next) { try await send(&batch) }
+      batch.append(next)
     }
-    try await write(steps)
+    try await send(&batch)
+    return changes.count - (skipped - skippedBefore)
   }
 
-  private func write(_ steps: [Transaction.Step]) async throws(ClientError) {
-    guard !steps.isEmpty else { return }
-    try await client.transact(
-      Transaction(compare: [], success: steps, failure: []), ifUnknown: .sendAgain)
-  }
-}
-
-extension EtcdChanges.Change {
-  fileprivate var key: Bytes {
-    switch self {
-    case .put(let item): item.key
-    case .delete(let key): key
+  /// Nil: there is nothing to write.
+  private mutating func translate(
+    _ change: EtcdChanges.Change
+  ) async throws(ClientError) -> WriteBatch.Write? {
+    switch change {
+    case .delete(let key):
+      let write = WriteBatch.Write(key: key, value: nil)
+      // A key that is too long was never copied.
+      return write.rejection == nil ? write : nil
+    case .put(let item):
+      var write = WriteBatch.Write(key: item.key, value: item.value)
+      if let rejection = write.rejection {
+        bar.clear()
+        Terminal.complain("skipped \(rejection)")
+        skipped += 1
+        return nil
+      }
+      guard item.lease != 0 else { return write }
+      // A key whose lease has expired is about to be deleted there.
+      guard try await leases.has(item.lease) else { return nil }
+      write.lease = LeaseID(item.lease)
+      return write
     }
+  }
+
+  private func send(_ batch: inout WriteBatch) async throws(ClientError) {
+    guard !batch.isEmpty else { return }
+    try await client.transact(batch.transaction, ifUnknown: .sendAgain)
+    batch = WriteBatch()
   }
 }

@@ -10,13 +10,10 @@ struct Reversion {
   private var restored = 0
   private var deleted = 0
   private var leased = 0
-  private var transaction = Transaction(compare: [], success: [], failure: [])
-  private var bytes = 0
+  /// Keys beyond `SizeLimits`, which release 0.2.0 let etcd's lock and election calls create.
+  private var skipped = 0
+  private var batch = WriteBatch()
   private var printer = Printer()
-
-  /// Together below what a node takes in one transaction.
-  private static let steps = 64
-  private static let bytes = 1 << 20
 
   /// - Parameter isRehearsal: only prints what would be done.
   init(_ client: KeyValueClient, isRehearsal: Bool) {
@@ -45,6 +42,9 @@ struct Reversion {
     }
     try await write()
     try printer.flush()
+    guard skipped > 0, !isRehearsal else { return }
+    throw CommandFailure(
+      "\(summary), but skipped \(Figures.counted(skipped, "key")) beyond the size limits")
   }
 
   /// What was done.
@@ -54,24 +54,22 @@ struct Reversion {
   }
 
   private mutating func undo(_ key: Bytes, _ item: KeyValue?, _ was: KeyValue?) async throws {
+    let next = WriteBatch.Write(
+      key: key, value: was?.value, expected: item?.modRevision ?? Revision(0))
+    if let rejection = next.rejection {
+      skipped += 1
+      return Terminal.complain("skipped \(rejection)")
+    }
     guard !isRehearsal else {
       return try printer.line("\(was == nil ? "delete" : "put")\t\(EscapedText.string(key))")
     }
-    transaction.compare.append(
-      Comparison(
-        range: .key(key), relation: .equal,
-        target: .modRevision(item?.modRevision ?? Revision(0))))
-    if let was {
-      transaction.success.append(.put(Put(key: key, value: was.value)))
-      bytes += key.count + was.value.count
-    } else {
-      transaction.success.append(.delete(Delete(range: .key(key))))
-    }
-    if transaction.success.count == Self.steps || bytes >= Self.bytes { try await write() }
+    if !batch.hasRoom(for: next) { try await write() }
+    batch.append(next)
   }
 
   private mutating func write() async throws {
-    guard !transaction.success.isEmpty else { return }
+    guard !batch.isEmpty else { return }
+    let transaction = batch.transaction
     // Done twice it would fail: the keys have changed then.
     guard try await client.transact(transaction).result.succeeded else {
       throw CommandFailure(
@@ -81,7 +79,6 @@ struct Reversion {
     for step in transaction.success {
       if case .put = step { restored += 1 } else { deleted += 1 }
     }
-    transaction = Transaction(compare: [], success: [], failure: [])
-    bytes = 0
+    batch = WriteBatch()
   }
 }

@@ -11,6 +11,8 @@ struct LoadLedger {
   /// Acknowledged behind the first gap.
   private var ahead: [Int: InputMark] = [:]
   private var busy: Set<Bytes> = []
+  /// Of the keys and values in flight.
+  private var busyBytes = 0
   private(set) var acknowledged = 0
   private var failed = 0
   /// Of those that failed, the ones that may have been written all the same.
@@ -20,15 +22,19 @@ struct LoadLedger {
 
   var inFlight: Int { busy.count }
 
-  func mayStart(_ record: LoadRecord) -> Bool { !busy.contains(record.key) }
+  func mayStart(_ record: LoadRecord) -> Bool {
+    busy.isEmpty || !busy.contains(record.key) && busyBytes + record.bytes <= Limits.loadBytes
+  }
 
   mutating func start(_ record: LoadRecord) {
     let isNew = busy.insert(record.key).inserted
     precondition(isNew, "LoadLedger: two records of one key in flight (record \(record.number))")
+    busyBytes += record.bytes
   }
 
   mutating func acknowledge(_ record: LoadRecord) {
     busy.remove(record.key)
+    busyBytes -= record.bytes
     acknowledged += 1
     ahead[record.number] = record.end
     while let next = ahead.removeValue(forKey: prefix.records) { prefix = next }
@@ -36,6 +42,7 @@ struct LoadLedger {
 
   mutating func fail(_ record: LoadRecord, isUnknown: Bool) {
     busy.remove(record.key)
+    busyBytes -= record.bytes
     failed += 1
     if isUnknown { unknown += 1 }
   }

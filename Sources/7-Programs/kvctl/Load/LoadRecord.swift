@@ -8,6 +8,8 @@ struct LoadRecord: Equatable, Sendable {
   let value: Bytes
   let end: InputMark
 
+  var bytes: Int { key.count + value.count }
+
   /// Whether it may be the names of a table's columns.
   var isHeader: Bool {
     [key, value].map { String(decoding: $0.prefix(8), as: UTF8.self).lowercased() }

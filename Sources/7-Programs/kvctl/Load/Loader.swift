@@ -84,7 +84,7 @@ struct Loader: ~Copyable {
           fault = fault ?? Self.failure(record, error)
         } else {
           ledger.acknowledge(record)
-          bytes += UInt64(record.key.count + record.value.count)
+          bytes += UInt64(record.bytes)
           do throws(CommandFailure) { try report() } catch { fault = fault ?? error }
         }
         // What is under way is waited for, so that it is known what was written.

@@ -121,7 +121,7 @@ extension RecordSource {
       guard form == .tsv(.none) else { throw error }
       isHeaded = try settle(error, sizes)
     }
-    guard !isHeaded || hasHeader != nil || form == .tsv(.declared) else {
+    guard !isHeaded || hasHeader != nil || form == .tsv(.declared) || form == .ndjson else {
       throw failure(
         "do 'key' and 'value' name the columns? Say --header, or --no-header if they are a record",
         line: 1)

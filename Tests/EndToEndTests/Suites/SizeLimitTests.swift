@@ -1,0 +1,140 @@
+import BinaryCodec
+import ClientProtocol
+import KeyValueClient
+import Testing
+
+@testable import EtcdAPI
+@testable import HTTPAPI
+
+extension EndToEnd {
+  @Suite("Whatever a cluster accepts, it can restart from, restore, export and import")
+  struct SizeLimitTests {
+    private struct Stored: Equatable {
+      let key: Bytes
+      let value: Bytes
+      var lease: LeaseID?
+    }
+
+    /// Calls that store nothing of a size that the client chooses: they read, remove, or set a
+    /// flag or a number. A new call belongs here or in `CallsAtLimits`.
+    private static let sizeless =
+      [
+        "compact", "login", "snapshot", "vip/announce", "auth/enable", "auth/disable",
+        "users/{name}/revoke", "roles/{name}/forbid", "addresses/{address}/move", "cluster/join",
+        "cluster/upgrade", "cluster/leader/transfer", "cluster/members/{id}/promote",
+        "cluster/members/{id}/demote", "cluster/members/{id}/undrain",
+      ].map { "POST /v1/\($0)" }
+      + [
+        "{key}", "watch", "kv/range", "kv/deleterange", "kv/compaction", "lease/revoke",
+        "lease/timetolive", "lease/leases", "lock/unlock", "election/resign", "election/leader",
+        "election/observe", "auth/enable", "auth/disable", "auth/status", "auth/authenticate",
+        "auth/user/get", "auth/user/list", "auth/user/delete", "auth/user/revoke", "auth/role/get",
+        "auth/role/list", "auth/role/delete", "auth/role/revoke", "cluster/member/list",
+        "cluster/member/add", "cluster/member/update", "cluster/member/remove",
+        "cluster/member/promote", "maintenance/status", "maintenance/alarm",
+        "maintenance/defragment", "maintenance/hash", "maintenance/hashkv", "maintenance/snapshot",
+        "maintenance/transfer-leadership", "maintenance/downgrade",
+      ].map { "POST /v3/\($0)" }
+
+    private func keys(of cluster: Cluster) async throws -> [Stored] {
+      let client = cluster.client(
+        at: cluster.endpoint(1), deadline: .seconds(60), replyTimeout: .seconds(60))
+      var keys: [Stored] = []
+      for try await item in client.range(RangeQuery(range: .all)) {
+        keys.append(Stored(key: item.key, value: item.value, lease: item.lease))
+      }
+      return keys
+    }
+
+    private func expect(_ wanted: [Stored], in cluster: Cluster, after step: String) async throws {
+      let found = try await keys(of: cluster)
+      // Not in the macro, which would print megabytes.
+      let isSame = found == wanted
+      #expect(isSame, "after \(step): \(found.count) keys, and \(wanted.count) were stored")
+    }
+
+    @discardableResult
+    private func run(_ cluster: Cluster, _ arguments: String...) async throws -> String {
+      let run = try await cluster.kvctl(arguments + cluster.connection + ["--timeout", "60s"])
+      let (code, errors) = (run.code, run.errors)
+      try #require(code == 0, "\(arguments): \(errors)")
+      return run.output
+    }
+
+    private func deleteAll(in cluster: Cluster) async throws {
+      try await cluster.client.delete(.all, all: true)
+    }
+
+    @Test("every call that creates state, at the size limits", arguments: [1] as [UInt64])
+    func everyCall(seed: UInt64) async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let backups = cluster.folder.path + "/backups"
+        try await cluster.create()
+        try cluster.start(1, ["--backup-to", backups])
+        try await cluster.serves()
+        _ = try await eventually("there is a snapshot") {
+          Folder.names(in: backups).first { $0.hasSuffix(".snapshot") }
+        }
+        var calls = CallsAtLimits(cluster, seed: seed)
+        try calls.makeAll()
+        expectEveryRoute(in: calls.called)
+        let stored = try await keys(of: cluster)
+        let roles = try await run(cluster, "role", "ls")
+
+        let file = cluster.folder.path + "/saved"
+        try await run(cluster, "snapshot", "save", file)
+        #expect(try await cluster.kvctl(["snapshot", "verify", file]).code == 0)
+        _ = try await cluster.stop(1)
+        try cluster.start(1)
+        try await cluster.serves()
+        try await expect(stored, in: cluster, after: "a restart")
+        #expect(try await run(cluster, "role", "ls") == roles)
+
+        try await copy(stored, from: cluster)
+        let revision = try await cluster.client.status().revision
+        let unleased = stored.filter { $0.lease == nil }
+        try await deleteAll(in: cluster)
+        try await run(cluster, "restore", backups, "--prefix", "", "--all")
+        try await expect(unleased, in: cluster, after: "restore --prefix")
+        try await deleteAll(in: cluster)
+        try await run(cluster, "revert", "", "--all", "--revision", "\(revision.number)")
+        try await expect(unleased, in: cluster, after: "revert")
+        try await restore(file, stored)
+      }
+    }
+
+    private func expectEveryRoute(in called: Set<String>) {
+      let routes = Routes.table.filter { $0.method == .post || $0.method == .put }
+        .map { "\($0.method == .put ? "PUT" : "POST") \($0.path.description)" }
+      let methods = Methods.all.compactMap(\.places.first).map { "POST /v3\($0)" }
+      let missing = Set(routes + methods).subtracting(called).subtracting(Self.sizeless)
+      #expect(missing.isEmpty, "add them to CallsAtLimits")
+    }
+
+    private func copy(_ stored: [Stored], from source: Cluster) async throws {
+      try await Cluster.use(nodes: 1) { target in
+        try await run(target, "import", "--from-etcd", source.endpoint(1).description)
+        try await expect(stored, in: target, after: "import --from-etcd")
+        try await deleteAll(in: target)
+        let file = target.folder.path + "/export"
+        try Folder.write(Array(try await run(source, "export").utf8), to: file)
+        try await run(target, "import", file)
+        try await expect(
+          stored.map { Stored(key: $0.key, value: $0.value) }, in: target, after: "import")
+      }
+    }
+
+    private func restore(_ file: String, _ stored: [Stored]) async throws {
+      try await Cluster.use(nodes: 1, starting: false) { target in
+        let made = try await target.kvctl([
+          "snapshot", "restore", file, "--data", target.data, "--members",
+          "1=\(target.host):7391/\(target.endpoint(1))", "--vip", target.vip.description,
+        ])
+        try #require(made.code == 0, "\(made.errors)")
+        try target.start(1)
+        try await target.serves()
+        try await expect(stored, in: target, after: "snapshot restore")
+      }
+    }
+  }
+}
