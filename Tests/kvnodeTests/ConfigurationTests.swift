@@ -28,29 +28,29 @@ struct ConfigurationTests {
 
   private func load(
     _ text: String?, _ flags: [String] = [], _ environment: [String: String] = [:]
-  ) async throws -> NodeConfiguration {
+  ) throws -> NodeConfiguration {
     guard let text else {
-      return try await NodeConfiguration.load(["kvnode"] + flags, environment: environment)
+      return try NodeConfiguration.load(["kvnode"] + flags, environment: environment)
     }
     let file = try TemporaryFile(text)
     let arguments = ["kvnode", "--config", file.path] + flags
-    let result = try await NodeConfiguration.load(arguments, environment: environment)
+    let result = try NodeConfiguration.load(arguments, environment: environment)
     withExtendedLifetime(file) {}
     return result
   }
 
   private func fault(
     _ text: String?, _ flags: [String] = [], _ environment: [String: String] = [:]
-  ) async -> String {
-    let error = await #expect(throws: ConfigurationFault.self) {
-      try await load(text, flags, environment)
+  ) -> String {
+    let error = #expect(throws: ConfigurationFault.self) {
+      try load(text, flags, environment)
     }
     return error.map { "\($0)" } ?? "nothing"
   }
 
   @Test("a file says everything")
-  func file() async throws {
-    let configuration = try await load(Self.whole)
+  func file() throws {
+    let configuration = try load(Self.whole)
     #expect(configuration.id == NodeID(7))
     #expect(configuration.data == "/tmp/quoin/7")
     #expect(configuration.client == Endpoint("127.0.0.1:7387"))
@@ -61,9 +61,9 @@ struct ConfigurationTests {
   }
 
   @Test("a flag wins over the environment, the environment over the file")
-  func precedence() async throws {
+  func precedence() throws {
     let environment = ["QUOIN_NODE_ID": "8", "QUOIN_PROFILE": "lan-fast"]
-    let configuration = try await load(Self.whole, ["--node-id", "9"], environment)
+    let configuration = try load(Self.whole, ["--node-id", "9"], environment)
     #expect(configuration.id == NodeID(9))
     #expect(configuration.consensus == .lanFast)
     #expect(configuration.logLevel == .debug)
@@ -72,22 +72,22 @@ struct ConfigurationTests {
   @Test(
     "lease reads are off unless asked for",
     arguments: [("", false), ("off", false), ("on", true), ("'on'", true)])
-  func leaseReads(_ word: String, _ expected: Bool) async throws {
+  func leaseReads(_ word: String, _ expected: Bool) throws {
     let text = word.isEmpty ? Self.whole : Self.whole + "\nreads:\n  lease: \(word)"
-    #expect(try await load(text).consensus.leaseReads == expected)
+    #expect(try load(text).consensus.leaseReads == expected)
   }
 
   @Test("flags alone, or the environment alone, are enough")
-  func withoutFile() async throws {
+  func withoutFile() throws {
     let flags = [
       "--node-id", "1", "--node-data=/tmp/a", "--listen-client", "127.0.0.1:1",
       "--listen-peer", "127.0.0.1:2",
     ]
-    let byFlags = try await load(nil, flags)
+    let byFlags = try load(nil, flags)
     #expect(byFlags.id == NodeID(1) && byFlags.data == "/tmp/a")
     #expect(byFlags.virtualAddress == .none && byFlags.consensus == .lan)
     #expect(byFlags.logLevel == .info)
-    let byEnvironment = try await load(
+    let byEnvironment = try load(
       nil, [],
       [
         "QUOIN_NODE_ID": "2", "QUOIN_NODE_DATA": "/tmp/b", "QUOIN_LISTEN_CLIENT": "127.0.0.1:1",
@@ -97,8 +97,8 @@ struct ConfigurationTests {
   }
 
   @Test("mode none keeps the address in the file, and this node off it")
-  func noAddress() async throws {
-    #expect(try await load(Self.whole, ["--vip-mode", "none"]).virtualAddress == .none)
+  func noAddress() throws {
+    #expect(try load(Self.whole, ["--vip-mode", "none"]).virtualAddress == .none)
   }
 
   @Test(
@@ -115,63 +115,63 @@ struct ConfigurationTests {
       (["--profile", "warp"], "lan, lan-fast or wan"), (["--log-level", "loud"], "log.level"),
       (["--reads-lease", "maybe"], "reads.lease: \"maybe\" is not usable; expected on or off"),
     ])
-  func unusable(_ flags: [String], _ says: String) async {
-    #expect(await fault(Self.whole, flags).contains(says))
+  func unusable(_ flags: [String], _ says: String) {
+    #expect(fault(Self.whole, flags).contains(says))
   }
 
   @Test("a missing key is named in all three spellings")
-  func missing() async {
-    let said = await fault("node:\n  data: /tmp/a\n")
+  func missing() {
+    let said = fault("node:\n  data: /tmp/a\n")
     #expect(said.contains("node.id") && said.contains("--node-id"))
     #expect(said.contains("QUOIN_NODE_ID"))
   }
 
   @Test("a mistyped key or flag is refused, not passed over")
-  func mistyped() async {
-    #expect(await fault(Self.whole + "\nlistne:\n  client: x\n").contains("listne.client"))
-    #expect(await fault(Self.whole, ["--node-idd", "3"]).contains("--node-idd"))
-    #expect(await fault(Self.whole, ["stray"]).contains("stray"))
-    #expect(await fault(Self.whole, ["--node-id"]).contains("--node-id needs a value"))
-    #expect(await fault(Self.whole, ["--node-id="]).contains("--node-id needs a value"))
+  func mistyped() {
+    #expect(fault(Self.whole + "\nlistne:\n  client: x\n").contains("listne.client"))
+    #expect(fault(Self.whole, ["--node-idd", "3"]).contains("--node-idd"))
+    #expect(fault(Self.whole, ["stray"]).contains("stray"))
+    #expect(fault(Self.whole, ["--node-id"]).contains("--node-id needs a value"))
+    #expect(fault(Self.whole, ["--node-id="]).contains("--node-id needs a value"))
   }
 
   @Test("a comma in a flag that takes one value is part of the value")
-  func comma() async throws {
-    let configuration = try await load(Self.whole, ["--audit-file", "/var/log/a,b.log"])
+  func comma() throws {
+    let configuration = try load(Self.whole, ["--audit-file", "/var/log/a,b.log"])
     #expect(configuration.auditFile == "/var/log/a,b.log")
   }
 
   @Test("a flag given twice is refused by name, also when both say the same")
-  func repeated() async {
+  func repeated() {
     for flags in [
       ["--profile", "wan", "--profile", "wan"], ["--profile=wan", "--profile", "lan"],
       ["--node-user", "quoin", "--node-user", "quoin"],
     ] {
-      #expect(await fault(Self.whole, flags).contains("is given twice"), "\(flags)")
+      #expect(fault(Self.whole, flags).contains("is given twice"), "\(flags)")
     }
     #expect(
-      await fault(nil, ["--config", "a", "--config", "b"]).contains("--config is given twice"))
+      fault(nil, ["--config", "a", "--config", "b"]).contains("--config is given twice"))
   }
 
   @Test("a list where one value belongs is refused by name; the address may be one")
-  func lists() async throws {
+  func lists() throws {
     let listed = Self.whole.replacingOccurrences(of: "profile: wan", with: "profile: [wan]")
-    #expect(await fault(listed).contains("profile is a list: give it one value"))
+    #expect(fault(listed).contains("profile is a list: give it one value"))
     let user = Self.whole.replacingOccurrences(of: "  id: 7", with: "  id: 7\n  user: [a, b]")
-    #expect(await fault(user).contains("node.user is a list"))
+    #expect(fault(user).contains("node.user is a list"))
     let one = Self.whole.replacingOccurrences(
       of: "address: \"127.0.0.100:7379\"", with: "address: [\"127.0.0.100:7379\"]")
-    #expect(try await load(one).virtualAddress.text == "127.0.0.100:7379")
+    #expect(try load(one).virtualAddress.text == "127.0.0.100:7379")
     let two = Self.whole.replacingOccurrences(
       of: "address: \"127.0.0.100:7379\"", with: "address: [\"127.0.0.1:1\", \"127.0.0.2:1\"]")
-    #expect(await fault(two).contains("an address of the loopback range alone"))
+    #expect(fault(two).contains("an address of the loopback range alone"))
   }
 
   @Test(
     "names and history may be lists, as the address may", arguments: ["[24h, 1000]", "24h, 1000"])
-  func severalValues(history: String) async throws {
+  func severalValues(history: String) throws {
     let lists = "\nhttp:\n  names: [kv.example.com, kv]\nhistory:\n  keep: \(history)\n"
-    let configuration = try await load(Self.whole + lists)
+    let configuration = try load(Self.whole + lists)
     #expect(configuration.history == HistoryLimit(age: .seconds(86_400), revisions: 1000))
   }
 
@@ -188,11 +188,11 @@ struct ConfigurationTests {
   }
 
   @Test("a file that is missing, huge or no YAML of keys is refused by its name")
-  func unreadable() async {
-    #expect(await fault(nil, ["--config", "/nowhere/node.yaml"]).contains("/nowhere/node.yaml"))
+  func unreadable() {
+    #expect(fault(nil, ["--config", "/nowhere/node.yaml"]).contains("/nowhere/node.yaml"))
     for text in ["just words", "- a\n- list\n", "node: [\n", "a: \"\0\"\n"] {
-      #expect(await fault(text).contains("/tmp/"), "\(text)")
+      #expect(fault(text).contains("/tmp/"), "\(text)")
     }
-    #expect(await fault(String(repeating: "# long\n", count: 200_000)).contains("longer than"))
+    #expect(fault(String(repeating: "# long\n", count: 200_000)).contains("longer than"))
   }
 }

@@ -20,12 +20,12 @@ struct SecuritySettingsTests {
   ]
 
   @Test("are accepted only in the states of a cluster in which they take effect", arguments: cases)
-  func states(flags: [String], accepted: [EncryptionModes.Mode]) async throws {
+  func states(flags: [String], accepted: [EncryptionModes.Mode]) throws {
     let node = [
       "kvnode", "--node-id", "1", "--node-data", "/tmp/quoin/1", "--listen-client", "127.0.0.1:1",
       "--listen-peer", "127.0.0.1:2",
     ]
-    let settings = try await NodeConfiguration.load(node + flags, environment: [:]).security
+    let settings = try NodeConfiguration.load(node + flags, environment: [:]).security
     let found = EncryptionModes.Mode.allCases.filter { state in
       let modes = settings.modes(wanted: EncryptionModes(clients: state, members: state))
       return (try? settings.validate(for: modes)) != nil

@@ -7,8 +7,8 @@ import Testing
 
 @Suite("How a node is told of the virtual IP")
 struct VirtualAddressTests {
-  private func load(_ words: String...) async throws -> NodeConfiguration {
-    try await NodeConfiguration.load(
+  private func load(_ words: String...) throws -> NodeConfiguration {
+    try NodeConfiguration.load(
       [
         "kvnode", "--node-id", "1", "--node-data", "/tmp/a", "--listen-client", "10.77.0.11:7379",
         "--listen-peer", "10.77.0.11:7380",
@@ -17,9 +17,9 @@ struct VirtualAddressTests {
 
   private func fault(
     _ words: [String], client: String = "10.77.0.11:7379"
-  ) async -> String {
+  ) -> String {
     do {
-      _ = try await NodeConfiguration.load(
+      _ = try NodeConfiguration.load(
         [
           "kvnode", "--node-id", "1", "--node-data", "/tmp/a", "--listen-client", client,
           "--listen-peer", "10.77.0.11:7380",
@@ -31,8 +31,8 @@ struct VirtualAddressTests {
   }
 
   @Test("on an interface: address, interface, and the port of the node's own clients")
-  func interface() async throws {
-    let configuration = try await load(
+  func interface() throws {
+    let configuration = try load(
       "--vip-mode", "interface", "--vip-address", "10.77.0.100/32", "--vip-interface", "eth0")
     let address = try #require(IPAddress("10.77.0.100"))
     #expect(
@@ -44,8 +44,8 @@ struct VirtualAddressTests {
   }
 
   @Test("several addresses, another port, another guard")
-  func several() async throws {
-    let configuration = try await load(
+  func several() throws {
+    let configuration = try load(
       "--vip-mode", "interface", "--vip-address", "10.77.0.100, fd77::100/128",
       "--vip-interface", "br-lan", "--vip-port", "80", "--vip-guard", "/tmp/g.sock")
     guard case .interface(let plan, "br-lan", "/tmp/g.sock") = configuration.virtualAddress else {
@@ -56,7 +56,7 @@ struct VirtualAddressTests {
   }
 
   @Test("a list in the file")
-  func list() async throws {
+  func list() throws {
     let file = try TemporaryFile(
       """
       vip:
@@ -64,7 +64,7 @@ struct VirtualAddressTests {
         interface: eth0
         address: [10.77.0.100/32, "fd77::100/128"]
       """)
-    let configuration = try await load("--config", file.path)
+    let configuration = try load("--config", file.path)
     withExtendedLifetime(file) {}
     guard case .interface(let plan, _, _) = configuration.virtualAddress else {
       Issue.record("read as \(configuration.virtualAddress)")
@@ -74,8 +74,8 @@ struct VirtualAddressTests {
   }
 
   @Test("by a program of the operator")
-  func command() async throws {
-    let configuration = try await load(
+  func command() throws {
+    let configuration = try load(
       "--vip-mode", "command", "--vip-address", "203.0.113.7/32", "--vip-command", "/bin/true")
     let address = try #require(IPAddress("203.0.113.7"))
     #expect(
@@ -99,28 +99,28 @@ struct VirtualAddressTests {
       (["--vip-address", "10.77.0.100", "--vip-port", "0"], "a port from 1"),
       (["--vip-address", "10.77.0.11"], "is the cluster's: name this node's own"),
     ])
-  func unusable(_ words: [String], _ says: String) async {
-    #expect(await fault(Self.interface + words).contains(says))
+  func unusable(_ words: [String], _ says: String) {
+    #expect(fault(Self.interface + words).contains(says))
   }
 
   @Test("a missing interface or program is named; a relative program is refused")
-  func missing() async {
+  func missing() {
     let address = ["--vip-address", "10.77.0.100"]
-    #expect(await fault(["--vip-mode", "interface"] + address).contains("vip.interface"))
-    #expect(await fault(["--vip-mode", "command"] + address).contains("vip.command"))
+    #expect(fault(["--vip-mode", "interface"] + address).contains("vip.interface"))
+    #expect(fault(["--vip-mode", "command"] + address).contains("vip.command"))
     let blank = ["--vip-mode", "interface", "--vip-interface", "eth 0"]
-    #expect(await fault(blank + address).contains("the name of an interface"))
+    #expect(fault(blank + address).contains("the name of an interface"))
     let relative = ["--vip-mode", "command", "--vip-command", "move"]
-    #expect(await fault(relative + address).contains("absolute path"))
+    #expect(fault(relative + address).contains("absolute path"))
   }
 
   @Test("a wildcard for clients at the address' own port leaves no room, at another port it does")
-  func wildcard() async {
+  func wildcard() {
     let words = Self.interface + ["--vip-address", "10.77.0.100"]
     #expect(
-      await fault(words, client: "0.0.0.0:7379")
+      fault(words, client: "0.0.0.0:7379")
         .contains("listen.client and vip.address do not go together"))
-    #expect(await fault(words + ["--vip-port", "80"], client: "[::]:7379") == "nothing")
+    #expect(fault(words + ["--vip-port", "80"], client: "[::]:7379") == "nothing")
   }
 
   @Test("the kernel's lifetime outlasts a lease that is renewed at a third of it")

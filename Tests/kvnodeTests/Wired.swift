@@ -30,7 +30,7 @@ final class Wired: Sendable {
   init(_ name: String) async throws {
     let path = "/tmp/kvnode-guard-\(name)-\(getpid())"
     self.path = path
-    let configuration = try await NodeConfiguration.load(
+    let configuration = try NodeConfiguration.load(
       [
         "kvnode", "--node-id", "1", "--node-data", "/tmp/a", "--listen-client", "127.0.0.1:1",
         "--listen-peer", "127.0.0.1:2",

@@ -28,7 +28,7 @@ enum KVNode {
     }
     let configuration: NodeConfiguration
     do throws(ConfigurationFault) {
-      configuration = try await NodeConfiguration.load(CommandLine.arguments)
+      configuration = try NodeConfiguration.load(CommandLine.arguments)
     } catch {
       end(2, "kvnode: \(error)")
     }

@@ -36,7 +36,7 @@ struct NodeConfiguration: Sendable {
   /// - Parameter arguments: the command line, the program's name first.
   static func load(
     _ arguments: [String], environment: [String: String] = ProcessInfo.processInfo.environment
-  ) async throws(ConfigurationFault) -> NodeConfiguration {
+  ) throws(ConfigurationFault) -> NodeConfiguration {
     let flags = try Flags(arguments)
     let values = try Values(flags, environment: environment)
     let isDataSaid =
