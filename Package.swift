@@ -82,7 +82,8 @@ func tests(
   _ name: String, of modules: [String], outside: [Target.Dependency] = []
 ) -> Target {
   .testTarget(
-    name: name, dependencies: modules.map { .target(name: $0) } + outside, path: "Tests/\(name)",
+    name: name, dependencies: (modules + ["TestTraits"]).map { .target(name: $0) } + outside,
+    path: "Tests/\(name)",
     swiftSettings: testSettings(name))
 }
 
@@ -96,7 +97,7 @@ func harness(
 
 func harnessTests(_ name: String, of modules: [String]) -> Target {
   .testTarget(
-    name: name, dependencies: modules.map { .target(name: $0) },
+    name: name, dependencies: (modules + ["TestTraits"]).map { .target(name: $0) },
     path: "Jepsen-style/Tests/\(name)", swiftSettings: testSettings(name))
 }
 
@@ -316,6 +317,7 @@ let package = Package(
       ]).map { .target(name: $0) } + nio + embedded + arguments + system,
       path: "Tests/RequestCost", exclude: ["baseline.txt"], swiftSettings: settings),
     // Tests
+    .target(name: "TestTraits", path: "Tests/TestTraits", swiftSettings: settings),
     tests("HouseTests", of: []),
     tests("VocabularyTests", of: vocabulary + ["EntryFormat"]),
     tests("JSONTextTests", of: ["Determinism", "JSONText"]),
@@ -412,7 +414,7 @@ let package = Package(
       name: "ReleasedAPITests",
       dependencies: (vocabulary + [
         "ClientProtocol", "KeyValueStore", "KeyValueClient", "PosixStorage", "RaftCore",
-        "ServedStore", "WriteAheadLog",
+        "ServedStore", "TestTraits", "WriteAheadLog",
       ]).map { .target(name: $0) }),
     harnessTests("HistoriesTests", of: ["Determinism", "Histories"]),
     harnessTests(

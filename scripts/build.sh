@@ -69,7 +69,7 @@ with_scratch() {
   (
     export QUOIN_TESTABLE=1
     # For --version. A new value recompiles kvnode and kvctl, so only the shipped build has it.
-    if [[ $build_variant == release ]] &&
+    if [[ $build_variant == release && -z ${QUOIN_COMMIT:-} ]] &&
       commit=$(git -C "$root" describe --always --dirty=+ --exclude '*' 2>/dev/null); then
       export QUOIN_COMMIT=$commit
     fi

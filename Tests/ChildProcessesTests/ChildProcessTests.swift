@@ -1,8 +1,9 @@
 import ChildProcesses
 import Foundation
+import TestTraits
 import Testing
 
-@Suite("Background processes")
+@Suite("Background processes", .serialized, .realTime)
 struct ChildProcessTests {
   @Test(
     "inherit no descriptor, and no blocked or ignored signal",

@@ -1,8 +1,9 @@
 import ChildProcesses
 import Foundation
+import TestTraits
 import Testing
 
-@Suite("Supervised process trees")
+@Suite("Supervised process trees", .serialized, .realTime)
 struct ProcessTreeTests {
   @Test("the tree outlives its command, until it is killed")
   func leftovers() async throws {

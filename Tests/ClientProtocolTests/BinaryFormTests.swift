@@ -1,13 +1,14 @@
 import BinaryCodec
 import ClientProtocol
 import Determinism
+import TestTraits
 import Testing
 
 @Suite("The binary forms of commands, results, calls and replies")
 struct BinaryFormTests {
   static let seeds: [UInt64] = [1, 2, 3, 4]
 
-  @Test("every value comes back from its bytes as it was", arguments: seeds)
+  @Test("every value comes back from its bytes as it was", .optimized, arguments: seeds)
   func roundTrip(seed: UInt64) throws {
     var samples = Samples(seed: seed)
     for _ in 0..<300 {
@@ -35,7 +36,7 @@ struct BinaryFormTests {
     }
   }
 
-  @Test("bytes that end early are refused, wherever they end", arguments: seeds)
+  @Test("bytes that end early are refused, wherever they end", .optimized, arguments: seeds)
   func truncated(seed: UInt64) {
     var samples = Samples(seed: seed)
     for _ in 0..<20 {
@@ -63,7 +64,7 @@ struct BinaryFormTests {
     }
   }
 
-  @Test("whatever bytes decode, they are the one form of the value", arguments: seeds)
+  @Test("whatever bytes decode, they are the one form of the value", .optimized, arguments: seeds)
   func damagedBytes(seed: UInt64) {
     var samples = Samples(seed: seed)
     for _ in 0..<400 {

@@ -4,6 +4,7 @@ import KeyValueStore
 import NIOCore
 import NIOPosix
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import Credentials
@@ -62,7 +63,7 @@ private final class House: @unchecked Sendable {
   }
 }
 
-@Suite("Who asks")
+@Suite("Who asks", .serialized, .realTime)
 struct KeeperTests {
   /// `ann:secret`
   private static let basic = Proof.basic(Array("YW5uOnNlY3JldA==".utf8)[...])

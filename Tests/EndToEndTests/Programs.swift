@@ -1,5 +1,4 @@
 import Glibc
-import Testing
 
 /// Where the programs under test are.
 struct Programs: Sendable {
@@ -12,7 +11,4 @@ struct Programs: Sendable {
     let folder = String(cString: $0)
     return Programs(kvnode: "\(folder)/kvnode", kvctl: "\(folder)/kvctl")
   }
-
-  static let remedy: Comment =
-    "needs real clusters: run `scripts/test processes`, or set QUOIN_BIN to optimised binaries"
 }

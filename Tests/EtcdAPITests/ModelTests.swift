@@ -1,6 +1,7 @@
 import BinaryCodec
 import ClientProtocol
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import EtcdAPI
@@ -8,13 +9,14 @@ import Testing
 @Suite("Ranges and transactions against a model of etcd")
 struct ModelTests {
   @Test(
-    "random requests get the model's responses when the keys fill several pages",
+    "random requests get the model's responses when the keys fill several pages", .optimized,
     arguments: [(1, Level(3)), (2, .newest), (3, .newest)] as [(UInt64, Level)])
   func largeValues(seed: UInt64, level: Level) throws {
     try compare(RandomRequests(seed: seed, largeSize: 1_100_000), rounds: 60, level: level)
   }
 
-  @Test("random requests get the model's responses with negative operands and lease IDs")
+  @Test(
+    "random requests get the model's responses with negative operands and lease IDs", .optimized)
   func smallValues() throws {
     try compare(RandomRequests(seed: 4, largeSize: 8), rounds: 1500, level: .newest)
   }

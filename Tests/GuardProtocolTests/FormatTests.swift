@@ -3,6 +3,7 @@ import Determinism
 import GuardProtocol
 import NetworkTypes
 import RaftTypes
+import TestTraits
 import Testing
 
 @Suite("What kvnode and its guard say to each other")
@@ -18,7 +19,7 @@ struct FormatTests {
     }
   }
 
-  @Test("a packet that was cut short, or has a byte too many, is refused")
+  @Test("a packet that was cut short, or has a byte too many, is refused", .optimized)
   func otherLengths() throws {
     var examples = Examples(seed: 2)
     for _ in 0..<200 {
@@ -35,7 +36,7 @@ struct FormatTests {
     }
   }
 
-  @Test("bytes of any kind are read or refused, and what is read is written the same")
+  @Test("bytes of any kind are read or refused, and what is read is written the same", .optimized)
   func noise() throws {
     var examples = Examples(seed: 3)
     for _ in 0..<20_000 {

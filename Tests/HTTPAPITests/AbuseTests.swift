@@ -1,6 +1,7 @@
 import BinaryCodec
 import ClientProtocol
 import Determinism
+import TestTraits
 import Testing
 
 @testable import HTTPAPI
@@ -232,7 +233,9 @@ struct AbuseTests {
     #expect(try talk.response().status == 200)
   }
 
-  @Test("no changed byte of a conversation makes the server trap or leaves anything on its books")
+  @Test(
+    "no changed byte of a conversation makes the server trap or leaves anything on its books",
+    .optimized)
   func damage() throws {
     let text =
       "PUT /v1/kv/a%20b?prev=1 HTTP/1.1\r\nHost: q\r\nIf-Match: 5\r\nContent-Length: 3\r\n\r\nabc"

@@ -1,11 +1,12 @@
 import ClientProtocol
 import NIOCore
 import NIOEmbedded
+import TestTraits
 import Testing
 
 @testable import HTTPAPI
 
-@Suite("What a browser sends for a foreign page")
+@Suite("What a browser sends for a foreign page", .serialized, .realTime)
 struct BrowserTests {
   private static func talk(_ names: [String] = []) throws -> Conversation {
     let talk = try Conversation(FakeNode(), Limits(), HostNames(names))

@@ -3,6 +3,7 @@ import Determinism
 import NIOCore
 import NIOEmbedded
 import NIOHTTP1
+import TestTraits
 import Testing
 
 @testable import HTTPAPI
@@ -160,7 +161,7 @@ struct FramingTests {
     return reading
   }
 
-  @Test("another reader finds the same requests in whatever is not refused")
+  @Test("another reader finds the same requests in whatever is not refused", .optimized)
   func secondReader() throws {
     var dice = Dice(seed: 11)
     let marks = Array("\r\n\t :;,/0159afx\u{0}".utf8)

@@ -2,11 +2,12 @@ import ClientProtocol
 import NIOCore
 import NIOEmbedded
 import NIOPosix
+import TestTraits
 import Testing
 
 @testable import HTTPAPI
 
-@Suite("On real sockets", .serialized)
+@Suite("On real sockets", .realTime, .serialized)
 struct ListeningTests {
   private static let put =
     "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"

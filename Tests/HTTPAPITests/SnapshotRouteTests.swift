@@ -1,11 +1,12 @@
 import ClientProtocol
 import NIOCore
 import NIOEmbedded
+import TestTraits
 import Testing
 
 @testable import HTTPAPI
 
-@Suite("GET /v1/snapshot streams a file")
+@Suite("GET /v1/snapshot streams a file", .serialized, .realTime)
 struct SnapshotRouteTests {
   static let file = (0..<1000).map { UInt8(truncatingIfNeeded: $0 &* 7) }
 

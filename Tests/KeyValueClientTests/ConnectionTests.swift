@@ -1,11 +1,12 @@
 import NIOCore
 import NIOPosix
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
 
-@Suite("One connection")
+@Suite("One connection", .serialized, .realTime)
 struct ConnectionTests {
   /// Where a request is sent from: on the loop it meets the pipeline at once, from elsewhere later.
   enum Sender: CaseIterable { case loop, elsewhere }

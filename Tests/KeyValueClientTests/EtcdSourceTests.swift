@@ -1,9 +1,10 @@
 import ClientProtocol
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
 
-@Suite("Another cluster, read over etcd's API")
+@Suite("Another cluster, read over etcd's API", .serialized, .realTime)
 struct EtcdSourceTests {
   @Test("a page of keys, whose numbers are text and whose zeros are missing")
   func page() async throws {

@@ -1,4 +1,5 @@
 import ClientProtocol
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
@@ -13,7 +14,7 @@ extension ScriptedServer.Seen {
   }
 }
 
-@Suite("Exactly once: writes have a name by which the cluster knows them")
+@Suite("Exactly once: writes have a name by which the cluster knows them", .serialized, .realTime)
 struct NamedWriteTests {
   @Test("a write whose reply was lost is sent again under its name")
   func again() async throws {

@@ -1,10 +1,11 @@
 import BinaryCodec
 import ClientProtocol
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
 
-@Suite("Pages of a range")
+@Suite("Pages of a range", .serialized, .realTime)
 struct PagingTests {
   @Test("the next page is asked for with the cursor of the one before, which has counted the range")
   func cursor() async throws {

@@ -1,10 +1,11 @@
 import BinaryCodec
 import ClientProtocol
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
 
-@Suite("Retries: what is sent again, and what never is")
+@Suite("Retries: what is sent again, and what never is", .serialized, .realTime)
 struct RetryTests {
   @Test("pitfall 60: a put whose reply was lost is sent once, and its outcome is unknown")
   func lostReply() async throws {

@@ -1,10 +1,11 @@
 import BinaryCodec
 import ClientProtocol
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
 
-@Suite("Routing: finding who can answer")
+@Suite("Routing: finding who can answer", .serialized, .realTime)
 struct RoutingTests {
   @Test("the first endpoint is asked first")
   func first() async throws {

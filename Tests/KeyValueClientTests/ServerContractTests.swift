@@ -3,6 +3,7 @@ import ClientProtocol
 import Determinism
 import RaftTypes
 import ServedStore
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
@@ -17,7 +18,7 @@ private func client(_ store: ServedStore, deadline: Duration = .seconds(60)) -> 
 
 private func bytes(_ text: String) -> Bytes { Array(text.utf8)[...] }
 
-@Suite("The client and the server understand each other")
+@Suite("The client and the server understand each other", .serialized, .realTime)
 struct ServerContractTests {
   @Test("what is put is what is got, whatever the bytes")
   func anyBytes() async throws {

@@ -1,11 +1,12 @@
 import BinaryCodec
 import ClientProtocol
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
 
-@Suite("Downloading a snapshot")
+@Suite("Downloading a snapshot", .serialized, .realTime)
 struct SnapshotStreamTests {
   static let position = LogPosition(term: Term(2), index: LogIndex(9))
 

@@ -1,5 +1,6 @@
 import ClientProtocol
 import Synchronization
+import TestTraits
 import Testing
 
 @testable import KeyValueClient
@@ -19,7 +20,9 @@ private func put(_ key: String, at revision: Int, more: Bool = false) -> String 
   """
 }
 
-@Suite("Watches: every change once, whole, in order, whatever happens to the connection")
+@Suite(
+  "Watches: every change once, whole, in order, whatever happens to the connection", .serialized,
+  .realTime)
 struct WatchTests {
   @Test("a watch that breaks goes on behind what it has heard, at the next node")
   func resumes() async throws {

@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import KeyValueStore
@@ -182,7 +183,8 @@ struct CoordinationTests {
     #expect(store.statistics.keys == 0)
   }
 
-  @Test("settling keeps to the bound on names, so that the state's snapshot can be read")
+  @Test(
+    "settling keeps to the bound on names, so that the state's snapshot can be read", .optimized)
   func settledTooMany() throws {
     var store = raised()
     let padding = String(repeating: "x", count: 240)

@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import KeyValueStore
@@ -9,7 +10,7 @@ import Testing
 @Suite("The store against a model that keeps everything in one array")
 struct ModelTests {
   @Test(
-    "thousands of random commands and queries are answered alike", arguments: 1...10,
+    "thousands of random commands and queries are answered alike", .optimized, arguments: 1...10,
     [nil, 0, 4] as [Int?])
   func answersAlike(seed: Int, singly: Int?) {
     var random = RandomCommands(seed: UInt64(seed), keys: seed % 3 == 0 ? 400 : 40)
@@ -37,6 +38,7 @@ struct ModelTests {
 
   @Test(
     "a view goes on answering as the model did when it was made, whatever is written later",
+    .optimized,
     arguments: [nil, 3] as [Int?])
   func viewsStandStill(singly: Int?) {
     var random = RandomCommands(seed: 5, keys: 300)

@@ -1,5 +1,6 @@
 import ClientProtocol
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import KeyValueStore
@@ -142,7 +143,7 @@ struct SessionTests {
     #expect(store.revision == Revision(3))
   }
 
-  @Test("there are never more than 10,000 sessions; room returns when some expire")
+  @Test("there are never more than 10,000 sessions; room returns when some expire", .optimized)
   func manySessions() {
     var store = Store()
     for _ in 0..<10_000 { store.apply(.session(.open(timeToLive: 1000)), time: 1000) }

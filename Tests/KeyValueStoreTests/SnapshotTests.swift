@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import KeyValueStore
@@ -105,7 +106,7 @@ struct SnapshotTests {
     }
   }
 
-  @Test("no flipped bit is accepted, and none traps")
+  @Test("no flipped bit is accepted, and none traps", .optimized)
   func flippedBits() {
     let store = sample(60)
     let bytes = store.snapshot

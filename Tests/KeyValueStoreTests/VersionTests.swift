@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import KeyValueStore
@@ -154,7 +155,9 @@ struct VersionTests {
     #expect(store.contents.graves.isEmpty)
   }
 
-  @Test("a key that is overwritten 100,000 times is read, compacted and freed like any other")
+  @Test(
+    "a key that is overwritten 100,000 times is read, compacted and freed like any other",
+    .optimized)
   func hotKey() throws {
     var store = Store()
     let count: UInt64 = 100_000

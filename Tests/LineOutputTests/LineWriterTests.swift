@@ -1,9 +1,10 @@
 import Glibc
+import TestTraits
 import Testing
 
 @testable import LineOutput
 
-@Suite("Lines for whoever reads them", .timeLimit(.minutes(1)))
+@Suite("Lines for whoever reads them", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct LineWriterTests {
   /// A pipe with a writer of lines at its one end.
   private final class Scene {

@@ -8,10 +8,13 @@ import NodeRuntime
 import PosixStorage
 import RaftTypes
 import Replica
+import TestTraits
 import Testing
 import WriteAheadLog
 
-@Suite("A backup directory is restorable, or reported as failing", .timeLimit(.minutes(1)))
+@Suite(
+  "A backup directory is restorable, or reported as failing", .serialized, .realTime,
+  .timeLimit(.minutes(1)))
 final class BackupWorkersTests {
   enum Loss: CaseIterable {
     case snapshot, middleLog, lastLog, everything

@@ -1,12 +1,13 @@
 import Determinism
 import RaftTypes
 import Replica
+import TestTraits
 import Testing
 import WriteAheadLog
 
 @testable import NodeRuntime
 
-@Suite("Work beside the log gives way to it")
+@Suite("Work beside the log gives way to it", .serialized, .realTime)
 struct LeisureTests {
   private let chunk = 1 << 20
   // What 96 MiB a second allow a chunk.

@@ -4,12 +4,13 @@ import Logging
 import RaftCore
 import RaftTypes
 import Replica
+import TestTraits
 import Testing
 import WriteAheadLog
 
 @testable import NodeRuntime
 
-@Suite("Snapshots on their way to others", .timeLimit(.minutes(1)))
+@Suite("Snapshots on their way to others", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct SnapshotTransfersTests {
   private static let chunkBytes = 64 << 10
   private static let descriptor = SnapshotDescriptor(

@@ -2,6 +2,7 @@ import NIOConcurrencyHelpers
 import RaftCore
 import RaftTypes
 import Replica
+import TestTraits
 import Testing
 import WriteAheadLog
 
@@ -51,7 +52,7 @@ final class Loop: Sendable {
   }
 }
 
-@Suite("The storage thread", .timeLimit(.minutes(1)))
+@Suite("The storage thread", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct StorageTests {
   private static let options = LogOptions(segmentSize: 1 << 16, reserveSize: 0, spareLimit: 1)
   private let identity = DiskIdentity(

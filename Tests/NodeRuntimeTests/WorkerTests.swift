@@ -1,10 +1,11 @@
 import Glibc
 import NIOConcurrencyHelpers
+import TestTraits
 import Testing
 
 @testable import NodeRuntime
 
-@Suite("One thread and what came meanwhile")
+@Suite("One thread and what came meanwhile", .serialized, .realTime)
 struct WorkerTests {
   private typealias Box<Value> = NIOLockedValueBox<Value>
 

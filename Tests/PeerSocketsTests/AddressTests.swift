@@ -1,8 +1,9 @@
 import Determinism
 import PeerSockets
+import TestTraits
 import Testing
 
-@Suite("Addresses and pauses")
+@Suite("Addresses and pauses", .serialized, .realTime)
 struct AddressTests {
   @Test(
     "host and port are read",

@@ -3,9 +3,10 @@ import NIOCore
 import PeerProtocol
 import PeerSockets
 import RaftTypes
+import TestTraits
 import Testing
 
-@Suite("Who is let in", .timeLimit(.minutes(1)))
+@Suite("Who is let in", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct AdmissionTests {
   /// A lone member of a cluster of 1 and 2, listening.
   private func listener(timing: PeerTiming = .patient) async throws -> (Node, Int) {

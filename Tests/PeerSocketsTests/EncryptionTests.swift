@@ -5,9 +5,10 @@ import NIOCore
 import PeerProtocol
 import PeerSockets
 import RaftTypes
+import TestTraits
 import Testing
 
-@Suite("Encrypted connections between members", .timeLimit(.minutes(1)))
+@Suite("Encrypted connections between members", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct EncryptionTests {
   @Test("frames pass, and who does not encrypt is not heard")
   func frames() async throws {

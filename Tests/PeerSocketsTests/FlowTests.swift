@@ -4,9 +4,10 @@ import NIOCore
 import PeerProtocol
 import PeerSockets
 import RaftTypes
+import TestTraits
 import Testing
 
-@Suite("What flows", .timeLimit(.minutes(1)))
+@Suite("What flows", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct FlowTests {
   /// An append of one entry of `size` bytes from node 1 to node 2.
   private func bulk(_ index: UInt64, _ size: Int) -> PeerFrame {

@@ -4,9 +4,10 @@ import NIOCore
 import PeerProtocol
 import PeerSockets
 import RaftTypes
+import TestTraits
 import Testing
 
-@Suite("The connections that a guard keeps", .timeLimit(.minutes(1)))
+@Suite("The connections that a guard keeps", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct GuardedTests {
   @Test("what a guard writes there after its node's death arrives, whatever the node was saying")
   func lastWord() async throws {

@@ -1,11 +1,13 @@
 import Determinism
 import PeerProtocol
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import PeerSockets
 
-@Suite("Members whose machines are cloned, or move", .timeLimit(.minutes(1)))
+@Suite(
+  "Members whose machines are cloned, or move", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct MovedMemberTests {
   /// Nodes 1 and 2, connected.
   private func pair() async throws -> (Node, Node, SortedMap<NodeID, Member>) {

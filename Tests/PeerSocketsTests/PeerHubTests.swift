@@ -3,9 +3,10 @@ import NIOCore
 import PeerProtocol
 import PeerSockets
 import RaftTypes
+import TestTraits
 import Testing
 
-@Suite("Peer connections", .timeLimit(.minutes(1)))
+@Suite("Peer connections", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct PeerHubTests {
   @Test("ten thousand frames each way arrive in order", arguments: [2, 3])
   func inOrder(count: UInt64) async throws {

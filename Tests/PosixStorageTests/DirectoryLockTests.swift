@@ -1,9 +1,10 @@
 import Glibc
 import PosixStorage
+import TestTraits
 import Testing
 import WriteAheadLog
 
-@Suite("One process a data directory")
+@Suite("One process a data directory", .serialized, .realTime)
 struct DirectoryLockTests {
   @Test("a second lock on a directory is refused and names the holder")
   func exclusive() throws {

@@ -1,9 +1,10 @@
 import PosixStorage
 import RaftTypes
+import TestTraits
 import Testing
 import WriteAheadLog
 
-@Suite("The log on a real disk")
+@Suite("The log on a real disk", .serialized, .realTime)
 struct LogOnDiskTests {
   private let identity = DiskIdentity(
     cluster: ClusterID(1, epoch: 1), node: NodeID(1), incarnation: DiskIncarnation(1))

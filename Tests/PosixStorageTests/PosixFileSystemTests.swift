@@ -1,9 +1,10 @@
 import Glibc
 import PosixStorage
+import TestTraits
 import Testing
 import WriteAheadLog
 
-@Suite("Files on a real disk")
+@Suite("Files on a real disk", .serialized, .realTime)
 struct PosixFileSystemTests {
   @Test("bytes are read where they were written")
   func readsAndWrites() throws {

@@ -1,10 +1,11 @@
 import Determinism
 import Glibc
 import PosixStorage
+import TestTraits
 import Testing
 import WriteAheadLog
 
-@Suite("What is written past the page cache")
+@Suite("What is written past the page cache", .serialized, .realTime)
 struct WritingThroughTests {
   private static let sector = 4096
 

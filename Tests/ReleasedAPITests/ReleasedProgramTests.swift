@@ -2,9 +2,10 @@ import Glibc
 import KeyValueClient
 import PosixStorage
 import ServedStore
+import TestTraits
 import Testing
 
-@Suite("Programs written against the first release")
+@Suite("Programs written against the first release", .serialized, .realTime)
 struct ReleasedProgramTests {
   @Test("one that uses every function of the client compiles, and gets what it got")
   func client() async throws {

@@ -4,6 +4,7 @@ import NetworkTypes
 import RaftCore
 import RaftTypes
 import Replica
+import TestTraits
 import Testing
 import VirtualIP
 
@@ -28,7 +29,7 @@ struct AddressTroubleTests {
 
   private struct Unanswered: Error {}
 
-  @Test("a stranger at the address answers everybody: leadership stays where it is")
+  @Test("a stranger at the address answers everybody: leadership stays where it is", .optimized)
   func stranger() throws {
     var trio = Trio()
     trio.refusal = .conflict(try #require(Self.stranger))
@@ -50,7 +51,7 @@ struct AddressTroubleTests {
     #expect(try remarks(&trio, askedAt: leader).isEmpty)
   }
 
-  @Test("a reminder comes once a minute, not at each try")
+  @Test("a reminder comes once a minute, not at each try", .optimized)
   func reminder() throws {
     var trio = Trio()
     trio.refusal = .busy
@@ -59,7 +60,8 @@ struct AddressTroubleTests {
     #expect(reasons(trio, leader).count == 2)
   }
 
-  @Test("no guard runs anywhere: one leader; the first host that gets one leads and holds")
+  @Test(
+    "no guard runs anywhere: one leader; the first host that gets one leads and holds", .optimized)
   func noGuard() throws {
     var trio = Trio()
     trio.refusal = .unavailable("no vipguard listens")
@@ -76,7 +78,9 @@ struct AddressTroubleTests {
     #expect(trio.leader == able && trio[able].replica.holdsAddress)
   }
 
-  @Test("where every claim fails for its own reason, each node is tried once, then it is quiet")
+  @Test(
+    "where every claim fails for its own reason, each node is tried once, then it is quiet",
+    .optimized)
   func everybodyFails() throws {
     var trio = Trio()
     trio.refusal = .unavailable("the program failed")

@@ -3,6 +3,7 @@ import Determinism
 import RaftCore
 import RaftTypes
 import Replica
+import TestTraits
 import Testing
 import VirtualIP
 
@@ -80,7 +81,9 @@ struct FitnessTests {
     }
   }
 
-  @Test("after the guard is gone the term's hold is over for good: the next one is another term's")
+  @Test(
+    "after the guard is gone the term's hold is over for good: the next one is another term's",
+    .optimized)
   func guardGone() {
     var (trio, leader, followers) = Trio.led()
     // Nobody can take over: what is left is not to claim again.

@@ -4,6 +4,7 @@ import Determinism
 import KeyValueStore
 import RaftCore
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import Replica
@@ -59,7 +60,8 @@ struct LeaseTests {
     for number in 1...3 { #expect(!hasKey(trio, number)) }
   }
 
-  @Test("wherever its end falls between two words about the clock, it is no 700 ms late")
+  @Test(
+    "wherever its end falls between two words about the clock, it is no 700 ms late", .optimized)
   func punctual() throws {
     var (trio, leader, _) = raised()
     for extra in 0..<20 as Range<UInt64> {
@@ -72,7 +74,7 @@ struct LeaseTests {
     }
   }
 
-  @Test("thousands that are over together end within the second, too")
+  @Test("thousands that are over together end within the second, too", .optimized)
   func many() throws {
     var (trio, leader, _) = raised()
     for _ in 0..<5000 {

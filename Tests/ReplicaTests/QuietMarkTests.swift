@@ -4,6 +4,7 @@ import KeyValueStore
 import RaftCore
 import RaftTypes
 import Replica
+import TestTraits
 import Testing
 
 @Suite("Snapshots of a state to which nothing happens any more")
@@ -35,7 +36,9 @@ struct QuietMarkTests {
     trio.settle()
   }
 
-  @Test("two seconds after the last command every node cuts its view, at the same index, once")
+  @Test(
+    "two seconds after the last command every node cuts its view, at the same index, once",
+    .optimized)
   func quiet() {
     var (trio, leader) = Self.led()
     put(&trio, leader, "a", bytes: 2000)
@@ -64,7 +67,7 @@ struct QuietMarkTests {
     #expect(turns == 0)
   }
 
-  @Test("none while commands keep coming, and none for little")
+  @Test("none while commands keep coming, and none for little", .optimized)
   func busy() {
     var (trio, leader) = Self.led()
     for number in 0..<10 {

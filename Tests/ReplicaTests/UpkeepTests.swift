@@ -3,6 +3,7 @@ import ClientProtocol
 import Determinism
 import KeyValueStore
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import Replica
@@ -34,7 +35,8 @@ struct UpkeepTests {
     return result.outcome
   }
 
-  @Test("what a compaction gave up goes although nobody writes, and then the log is quiet")
+  @Test(
+    "what a compaction gave up goes although nobody writes, and then the log is quiet", .optimized)
   func compactedInSilence() {
     var (trio, leader) = Self.overwritten(3000)
     compact(&trio, leader)
@@ -46,7 +48,8 @@ struct UpkeepTests {
     #expect(trio[leader].replica.store.appliedIndex == end)
   }
 
-  @Test("a leader that hands over waits for the outcome, and does not wake up all the time")
+  @Test(
+    "a leader that hands over waits for the outcome, and does not wake up all the time", .optimized)
   func handingOver() {
     var (trio, leader) = Self.overwritten(3000)
     let target = leader % 3 + 1
@@ -61,7 +64,7 @@ struct UpkeepTests {
     }
   }
 
-  @Test("a log time that a wrong date has put ahead does not stop it")
+  @Test("a log time that a wrong date has put ahead does not stop it", .optimized)
   func wrongDate() {
     var (trio, leader) = Self.overwritten(1)
     trio.datesAhead = 1_000_000_000
@@ -77,7 +80,7 @@ struct UpkeepTests {
     #expect((50...1100).contains(passed))
   }
 
-  @Test("history beyond the number of revisions to be kept goes by itself")
+  @Test("history beyond the number of revisions to be kept goes by itself", .optimized)
   func byNumber() {
     var (trio, _) = Self.overwritten(2000) { $0.history = HistoryLimit(revisions: 320) }
     trio.pass(.seconds(2))
@@ -88,7 +91,7 @@ struct UpkeepTests {
     #expect(history(trio).allSatisfy { (320...331).contains($0) })
   }
 
-  @Test("so does what was replaced longer ago than the age to be kept, without a write")
+  @Test("so does what was replaced longer ago than the age to be kept, without a write", .optimized)
   func byAge() {
     var (trio, leader) = Self.overwritten(50) { $0.history = HistoryLimit(age: .seconds(64)) }
     trio.pass(.seconds(30))
@@ -106,7 +109,7 @@ struct UpkeepTests {
     #expect(trio[leader].replica.store.appliedIndex == end)
   }
 
-  @Test("without a limit all history stays")
+  @Test("without a limit all history stays", .optimized)
   func all() {
     var (trio, _) = Self.overwritten(500)
     trio.pass(.seconds(100))

@@ -1,4 +1,5 @@
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import WriteAheadLog
@@ -27,7 +28,9 @@ struct CrashStatesTests {
     }
   }
 
-  @Test("pitfall 52: at every write, sync and rename, whatever survives, nothing promised is lost")
+  @Test(
+    "pitfall 52: at every write, sync and rename, whatever survives, nothing promised is lost",
+    .optimized)
   func everyState() throws {
     var states: Set<Int> = []
     var boundaries = 0
@@ -47,7 +50,9 @@ struct CrashStatesTests {
     #expect(states.count >= 2000)
   }
 
-  @Test("pitfall 52: a second failure at every boundary of the recovery loses nothing either")
+  @Test(
+    "pitfall 52: a second failure at every boundary of the recovery loses nothing either",
+    .optimized)
   func everyRecovery() throws {
     var states: Set<Int> = []
     for life in Life.all {
@@ -65,7 +70,8 @@ struct CrashStatesTests {
     #expect(states.count >= 500)
   }
 
-  @Test("pitfall 52: a restart counts on nothing that a power failure can still take back")
+  @Test(
+    "pitfall 52: a restart counts on nothing that a power failure can still take back", .optimized)
   func everyRestart() throws {
     for life in Life.all {
       for step in 1...life.crash(in: nil).disk.steps {

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import WriteAheadLog
@@ -18,6 +19,7 @@ struct CrashTests {
 
   @Test(
     "pitfall 52: whatever write, sync or rename it hits, nothing synced is lost or invented",
+    .optimized,
     arguments: UInt64(1)...8)
   func everyBoundary(seed: UInt64) throws {
     let steps = Self.crash(seed: seed, step: nil).disk.steps

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import WriteAheadLog
@@ -50,7 +51,7 @@ struct MenderTests {
     #expect(disk.bytes(Self.path) == bytes)
   }
 
-  @Test("any one rotten sector is mended with one piece")
+  @Test("any one rotten sector is mended with one piece", .optimized)
   func everySector() throws {
     let whole = try written()
     let bytes = whole.bytes(Self.path)

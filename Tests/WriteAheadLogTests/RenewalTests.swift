@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import WriteAheadLog
@@ -100,7 +101,7 @@ struct RenewalTests {
     #expect(recovery.ballot.vote == nil)
   }
 
-  @Test("pitfalls 52 and 68: whatever crash ends a renewal, no name has two ballots")
+  @Test("pitfalls 52 and 68: whatever crash ends a renewal, no name has two ballots", .optimized)
   func crashes() throws {
     let whole = try lost()
     _ = try Sample.open(whole)

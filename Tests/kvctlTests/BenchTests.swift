@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import KeyValueClient
 import ServedStore
+import TestTraits
 import Testing
 
 @testable import kvctl
@@ -13,7 +14,7 @@ private func plan(_ store: ServedStore, _ work: BenchPlan.Work, requests: Int) -
     endpoints: [Endpoint(host: "127.0.0.1", port: store.port)], timeout: .seconds(30))
 }
 
-@Suite("kvctl bench")
+@Suite("kvctl bench", .serialized, .realTime)
 struct BenchTests {
   @Test("it sends as many requests as it was told, and counts each once")
   func count() async throws {

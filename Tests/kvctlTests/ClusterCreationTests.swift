@@ -4,6 +4,7 @@ import Glibc
 import KeyValueClient
 import PosixStorage
 import RaftTypes
+import TestTraits
 import Testing
 import WriteAheadLog
 
@@ -55,7 +56,7 @@ private func wipe(_ directory: String) throws {
 
 @Suite("kvctl cluster init")
 struct ClusterCreationTests {
-  @Test("every disk gets the same genesis, with all voters and their own incarnation")
+  @Test("every disk gets the same genesis, with all voters and their own incarnation", .optimized)
   func genesis() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -84,7 +85,7 @@ struct ClusterCreationTests {
     #expect(membership.members[NodeID(2)]?.peerAddress == "127.0.0.1:7392")
   }
 
-  @Test("what init wrote, up reads")
+  @Test("what init wrote, up reads", .optimized)
   func nodeFiles() throws {
     let temporary = try TemporaryDirectory()
     let creation = creation(temporary.path + "/c")
@@ -95,7 +96,7 @@ struct ClusterCreationTests {
     #expect(cluster.endpoints.count == 4)
   }
 
-  @Test("a cluster is created once")
+  @Test("a cluster is created once", .optimized)
   func once() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -107,7 +108,8 @@ struct ClusterCreationTests {
   }
 
   @Test(
-    "pitfall 69: with two of three disks wiped it refuses, touches nothing and names the remedy")
+    "pitfall 69: with two of three disks wiped it refuses, touches nothing and names the remedy",
+    .optimized)
   func wipedMajority() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -136,7 +138,7 @@ struct ClusterCreationTests {
     #expect(failure?.message.contains("photos") == true)
   }
 
-  @Test("a mount point with lost+found is an empty directory, also of one node")
+  @Test("a mount point with lost+found is an empty directory, also of one node", .optimized)
   func mountPoint() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -160,7 +162,7 @@ struct ClusterCreationTests {
     }
   }
 
-  @Test("a creation that was interrupted before any node had its data is begun anew")
+  @Test("a creation that was interrupted before any node had its data is begun anew", .optimized)
   func interruptedEarly() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -177,7 +179,7 @@ struct ClusterCreationTests {
       ])
   }
 
-  @Test("one that was interrupted after that is finished: the first node may have run")
+  @Test("one that was interrupted after that is finished: the first node may have run", .optimized)
   func interruptedLate() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -203,7 +205,7 @@ struct ClusterCreationTests {
     #expect(try LocalCluster.names(in: temporary.path).isEmpty)
   }
 
-  @Test("what is created fresh takes no files of others with it")
+  @Test("what is created fresh takes no files of others with it", .optimized)
   func removal() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -232,7 +234,7 @@ struct MovedClusterTests {
     }
   }
 
-  @Test("a moved one runs where it is, also one that says where it was made")
+  @Test("a moved one runs where it is, also one that says where it was made", .optimized)
   func moved() throws {
     let temporary = try TemporaryDirectory()
     let (first, second) = (temporary.path + "/c", temporary.path + "/moved")
@@ -243,7 +245,9 @@ struct MovedClusterTests {
     #expect(try LocalCluster.places(second) == (1...3).map { "\(second)/n\($0)" })
   }
 
-  @Test("a copy runs on the copy while the original stands, also where the copy lost a disk")
+  @Test(
+    "a copy runs on the copy while the original stands, also where the copy lost a disk", .optimized
+  )
   func copied() throws {
     let temporary = try TemporaryDirectory()
     let (first, second) = (temporary.path + "/c", temporary.path + "/moved")
@@ -259,7 +263,7 @@ struct MovedClusterTests {
       try LocalCluster(directory: second).nodes.map(\.data) == (1...3).map { "\(second)/n\($0)" })
   }
 
-  @Test("data that somebody moved to another disk, and said so, is used there")
+  @Test("data that somebody moved to another disk, and said so, is used there", .optimized)
   func elsewhere() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"

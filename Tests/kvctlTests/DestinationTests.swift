@@ -2,11 +2,12 @@ import BinaryCodec
 import Glibc
 import KeyValueStore
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import kvctl
 
-@Suite("Files that kvctl writes")
+@Suite("Files that kvctl writes", .serialized, .realTime)
 struct DestinationTests {
   private func state(hash: UInt64? = nil) -> (StoreView, SnapshotDescriptor) {
     var store = Store()

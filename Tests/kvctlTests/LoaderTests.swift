@@ -4,13 +4,14 @@ import Glibc
 import KeyValueClient
 import RaftTypes
 import ServedStore
+import TestTraits
 import Testing
 
 @testable import kvctl
 
 private func text(_ bytes: Bytes) -> String { String(decoding: bytes, as: UTF8.self) }
 
-@Suite("kvctl load: against a server")
+@Suite("kvctl load: against a server", .serialized, .realTime)
 struct LoaderTests {
   private static let input = (0..<500).map { "key/\($0 % 400)\tvalue \($0)\n" }.joined()
 

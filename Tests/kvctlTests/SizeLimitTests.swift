@@ -4,11 +4,12 @@ import JSONText
 import KeyValueClient
 import RaftTypes
 import ServedStore
+import TestTraits
 import Testing
 
 @testable import kvctl
 
-@Suite("kvctl moves keys and values at the size limits")
+@Suite("kvctl moves keys and values at the size limits", .serialized, .realTime)
 struct SizeLimitTests {
   private func item(_ key: Bytes, _ value: Bytes) -> KeyValue {
     KeyValue(

@@ -2,6 +2,7 @@ import ClientProtocol
 import Glibc
 import KeyValueClient
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import kvctl
@@ -50,7 +51,7 @@ private final class CannedServer: Sendable {
   }
 }
 
-@Suite("kvctl snapshot save: the download", .timeLimit(.minutes(1)))
+@Suite("kvctl snapshot save: the download", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct SnapshotDownloadTests {
   private static let position = LogPosition(term: Term(2), index: LogIndex(9))
 

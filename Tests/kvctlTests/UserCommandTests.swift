@@ -1,10 +1,11 @@
 import ChildProcesses
 import Glibc
+import TestTraits
 import Testing
 
 @testable import kvctl
 
-@Suite("Commands that users give behind --")
+@Suite("Commands that users give behind --", .serialized, .realTime)
 struct UserCommandTests {
   private func start(
     _ words: [String], environment: [String: String?] = [:], input: String? = nil

@@ -1,9 +1,10 @@
 import NIOCore
+import TestTraits
 import Testing
 
 @testable import kvnode
 
-@Suite("When backup.command runs", .timeLimit(.minutes(1)))
+@Suite("When backup.command runs", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct BackupCommandTests {
   private typealias Version = BackupCommand.Version
 

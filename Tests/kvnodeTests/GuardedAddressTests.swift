@@ -6,12 +6,13 @@ import NIOCore
 import NetworkTypes
 import RaftTypes
 import Synchronization
+import TestTraits
 import Testing
 import VirtualIP
 
 @testable import kvnode
 
-@Suite("A node and its guard", .timeLimit(.minutes(1)))
+@Suite("A node and its guard", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct GuardedAddressTests {
   private static let hardware = HardwareAddress(bytes: [2, 0, 0, 0, 0, 1])
 

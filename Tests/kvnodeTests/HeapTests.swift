@@ -1,11 +1,12 @@
 import Glibc
+import TestTraits
 import Testing
 
 @testable import kvnode
 
 // What is told about a whole heap is looked at in processes of their own, where no other test
 // allocates meanwhile.
-@Suite("The heap")
+@Suite("The heap", .serialized, .realTime)
 struct HeapTests {
   @Test("memory comes from jemalloc, and a thread of its own is there to give it back")
   func serves() async throws {

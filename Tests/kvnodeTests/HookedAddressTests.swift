@@ -1,12 +1,13 @@
 import Determinism
 import Glibc
 import RaftTypes
+import TestTraits
 import Testing
 import VirtualIP
 
 @testable import kvnode
 
-@Suite("The operator's program", .timeLimit(.minutes(1)))
+@Suite("The operator's program", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct HookedAddressTests {
   @Test("claims and releases with address and term; a release is over when the program is")
   func wholeLife() async throws {

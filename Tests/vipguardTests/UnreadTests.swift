@@ -1,9 +1,10 @@
 import Glibc
 import GuardProtocol
+import TestTraits
 import Testing
 
 @Suite(
-  "The program itself", .timeLimit(.minutes(1)),
+  "The program itself", .serialized, .realTime, .timeLimit(.minutes(1)),
   .enabled(if: UnreadGuard.program != nil, "needs root, and vipguard beside the tests"))
 struct UnreadTests {
   @Test("its loop goes on while nobody reads what it says")

@@ -1,4 +1,5 @@
 import Determinism
+import TestTraits
 import Testing
 
 @testable import Histories
@@ -77,7 +78,7 @@ struct BadInputTests {
     #expect(throws: HistoryError.self) { try History(reading: Array(json.utf8)) }
   }
 
-  @Test("an event longer than the limit is refused while it is read")
+  @Test("an event longer than the limit is refused while it is read", .optimized)
   func long() throws {
     for start in ["{\"f\":\"", "{:f \"", "INFO  jepsen.util - "] {
       var reader = HistoryReader()

@@ -1,4 +1,5 @@
 import Determinism
+import TestTraits
 import Testing
 
 @testable import Histories
@@ -7,7 +8,7 @@ import Testing
 struct FormatTests {
   static let all = HistoryFormat.allCases
 
-  @Test("what is written reads back as it was", arguments: all)
+  @Test("what is written reads back as it was", .optimized, arguments: all)
   func roundTrip(format: HistoryFormat) throws {
     for seed in 0..<300 as Range<UInt64> {
       var events = EventDice(seed: seed, format: format).events(40)

@@ -1,11 +1,12 @@
 import Glibc
+import TestTraits
 import Testing
 
 @testable import LiveCluster
 
 /// The whole product on a segment of network namespaces. Needs root, ip and nft.
 /// `scripts/failover-soak` is the same for an hour.
-@Suite("A moving address", .realClusters, .serialized, .timeLimit(.minutes(10)))
+@Suite("A moving address", .realTime, .realClusters, .serialized, .timeLimit(.minutes(10)))
 struct FailoverTests {
   @Test(
     "three rounds of each fault: never two holders, nothing left behind, nothing lost",

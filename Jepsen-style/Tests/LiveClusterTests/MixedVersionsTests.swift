@@ -1,9 +1,11 @@
 import Glibc
+import TestTraits
 import Testing
 
 @testable import LiveCluster
 
-@Suite("Clusters of several versions", .realClusters, .serialized, .timeLimit(.minutes(4)))
+@Suite(
+  "Clusters of several versions", .realTime, .realClusters, .serialized, .timeLimit(.minutes(4)))
 struct MixedVersionsTests {
   // What is served, lost and equal at the end is judged by the run itself.
   @Test(

@@ -1,11 +1,12 @@
 import Faults
 import Glibc
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import LiveCluster
 
-@Suite("The proxy between sockets")
+@Suite("The proxy between sockets", .serialized, .realTime)
 struct ProxyNetworkTests {
   private let one = NodeID(1)
   private let two = NodeID(2)

@@ -1,9 +1,10 @@
+import TestTraits
 import Testing
 
 @testable import LiveCluster
 
 /// Real processes for some seconds.
-@Suite("A short live run", .realClusters, .serialized, .timeLimit(.minutes(3)))
+@Suite("A short live run", .realTime, .realClusters, .serialized, .timeLimit(.minutes(3)))
 struct SmokeTests {
   @Test("on loopback: nothing lost, every fault took effect, and the folder is complete")
   func proxy() async throws {

@@ -1,5 +1,6 @@
 import Faults
 import SimulatedWorld
+import TestTraits
 import Testing
 
 @Suite("Somebody else's state machine under faults")
@@ -20,7 +21,7 @@ struct MachineLabTests {
     return nil
   }
 
-  @Test("a sound queue gives no job to two workers", arguments: [1, 3, 5])
+  @Test("a sound queue gives no job to two workers", .optimized, arguments: [1, 3, 5])
   func sound(nodes: Int) {
     var (crashes, snapshots, installs, answered) = (0, 0, 0, 0)
     for seed in UInt64(1)...20 {
@@ -59,7 +60,7 @@ struct MachineLabTests {
     #expect(found.hasSuffix("was given to two workers"))
   }
 
-  @Test("the same seed gives the same run, told or not", arguments: UInt64(1)...3)
+  @Test("the same seed gives the same run, told or not", .optimized, arguments: UInt64(1)...3)
   func repeatable(seed: UInt64) {
     var lines: [String] = []
     let first = Self.lab(seed, of: JobQueue.self).run()
@@ -69,7 +70,7 @@ struct MachineLabTests {
     #expect(Self.lab(seed + 1, of: JobQueue.self).run().hash != first.hash)
   }
 
-  @Test("in calm nothing is refused for long and nothing is unknown")
+  @Test("in calm nothing is refused for long and nothing is unknown", .optimized)
   func calm() {
     let report = Self.lab(7, .calm, of: JobQueue.self).run()
     #expect(report.violation == nil && report.crashes == 0)

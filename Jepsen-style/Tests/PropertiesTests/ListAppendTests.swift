@@ -1,4 +1,5 @@
 import Histories
+import TestTraits
 import Testing
 
 @testable import Properties
@@ -71,7 +72,7 @@ struct ListAppendTests {
     #expect(throws: PropertyError.self) { try ListAppendChecker.check(history) }
   }
 
-  @Test("a chain of a hundred thousand transactions needs no deep stack")
+  @Test("a chain of a hundred thousand transactions needs no deep stack", .optimized)
   func long() throws {
     var recorder = HistoryRecorder()
     for index in 0..<100_000 as Range<Int64> {

@@ -2,6 +2,7 @@ import ClientProtocol
 import Determinism
 import Faults
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import SimulatedWorld
@@ -24,7 +25,8 @@ struct CoordinationTests {
     #expect(throws: Violation.self) { try promises.promised(3, 1000, since: time(1500)) }
   }
 
-  @Test("clients of a calm cluster use watches, leases and locks, and hear nothing wrong")
+  @Test(
+    "clients of a calm cluster use watches, leases and locks, and hear nothing wrong", .optimized)
   func calm() throws {
     var tally = Tally()
     for seed in 1...12 as ClosedRange<UInt64> {

@@ -1,5 +1,6 @@
 import Determinism
 import Faults
+import TestTraits
 import Testing
 
 @testable import SimulatedWorld
@@ -14,7 +15,7 @@ struct ShrinkTests {
     return simulation
   }.first { $0.run().violation != nil }
 
-  @Test("the smaller run breaks the same promise, and so does its replay")
+  @Test("the smaller run breaks the same promise, and so does its replay", .optimized)
   func same() throws {
     let planted = try #require(Self.planted)
     var shrinker = try #require(Shrinker(planted, limit: 20, run: Shrinker.here))
@@ -27,7 +28,7 @@ struct ShrinkTests {
     #expect(shrinker.attempts <= 20)
   }
 
-  @Test("a run that keeps its promises is not shrunk")
+  @Test("a run that keeps its promises is not shrunk", .optimized)
   func clean() {
     #expect(Shrinker(Simulation(seed: 1, nodes: 3, profile: .calm), run: Shrinker.here) == nil)
   }

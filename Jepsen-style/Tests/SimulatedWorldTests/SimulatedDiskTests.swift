@@ -1,6 +1,7 @@
 import BinaryCodec
 import Determinism
 import Faults
+import TestTraits
 import Testing
 import WriteAheadLog
 
@@ -173,7 +174,8 @@ struct SimulatedDiskTests {
   }
 
   @Test(
-    "pitfall 52: no process that dies at any step, and no power after it, takes what was synced")
+    "pitfall 52: no process that dies at any step, and no power after it, takes what was synced",
+    .optimized)
   func secondDeath() {
     #expect(SecondDeath.search() == nil)
   }

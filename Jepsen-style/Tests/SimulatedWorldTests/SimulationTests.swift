@@ -1,6 +1,7 @@
 import Faults
 import Histories
 import Properties
+import TestTraits
 import Testing
 
 @testable import SimulatedWorld
@@ -39,7 +40,7 @@ struct SimulationTests {
     #expect(report.tally.answered * 100 >= report.tally.operations * 95)
   }
 
-  @Test("every profile keeps every promise", arguments: Profile.allCases)
+  @Test("every profile keeps every promise", .optimized, arguments: Profile.allCases)
   func promises(profile: Profile) {
     let simulation = Simulation(seed: 4, nodes: 3, profile: profile)
     let report = simulation.run()
@@ -54,7 +55,7 @@ struct SimulationTests {
     #expect(report.tally.answered > 0)
   }
 
-  @Test("seeds that once found a bug find none", arguments: Regression.seeds)
+  @Test("seeds that once found a bug find none", .optimized, arguments: Regression.seeds)
   func regressions(_ regression: Regression) {
     let simulation = Simulation(
       seed: regression.seed, nodes: regression.nodes, profile: regression.profile)
@@ -63,7 +64,7 @@ struct SimulationTests {
   }
 
   // All of them are demanded of longer runs, which are for release builds (RunCommand).
-  @Test("over a few seeds most of what could happen did")
+  @Test("over a few seeds most of what could happen did", .optimized)
   func coverage() {
     var total = Tally()
     for seed in 1...3 as ClosedRange<UInt64> {
@@ -75,7 +76,7 @@ struct SimulationTests {
     #expect(total.installs > 0 && total.unknown > 0)
   }
 
-  @Test("disks that lie about their syncs are found out")
+  @Test("disks that lie about their syncs are found out", .optimized)
   func lyingDisks() {
     let isFound = (1...10 as ClosedRange<UInt64>).contains { seed in
       var simulation = Simulation(seed: seed, nodes: 3, profile: .disks)

@@ -1,4 +1,5 @@
 import Faults
+import TestTraits
 import Testing
 
 @testable import SimulatedWorld
@@ -19,7 +20,8 @@ struct TwoHoldersTests {
     #expect(violations.count >= 4, "\(violations)")
   }
 
-  @Test("the address is routing, never authority: histories through both stay linearizable")
+  @Test(
+    "the address is routing, never authority: histories through both stay linearizable", .optimized)
   func linearizable() throws {
     var rivals = 0
     for seed in 1...12 as ClosedRange<UInt64> {

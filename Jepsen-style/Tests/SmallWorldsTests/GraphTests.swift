@@ -1,4 +1,5 @@
 import SmallWorlds
+import TestTraits
 import Testing
 
 @Suite("Every network of five nodes in which a majority is connected")
@@ -20,7 +21,9 @@ struct GraphTests {
     #expect(Links(graph: 0b11, of: 5).hasConnectedMajority)
   }
 
-  @Test("pitfall 42: on each of them one leader comes to lead, commits every write, and stays")
+  @Test(
+    "pitfall 42: on each of them one leader comes to lead, commits every write, and stays",
+    .optimized)
   func everyGraph() {
     var survey = GraphSurvey()
     for (number, links) in GraphSurvey.connectedMajorities(5).enumerated() {

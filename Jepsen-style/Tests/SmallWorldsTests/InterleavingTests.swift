@@ -1,4 +1,5 @@
 import SmallWorlds
+import TestTraits
 import Testing
 
 @Suite("Every interleaving of three nodes and two writes, to a depth")
@@ -10,7 +11,7 @@ struct InterleavingTests {
     static let depths: [Opening: Int] = [.born: 10, .led: 7, .contested: 7, .unfinished: 6]
   #endif
 
-  @Test("no promise is broken within the depth", arguments: Opening.allCases)
+  @Test("no promise is broken within the depth", .optimized, arguments: Opening.allCases)
   func sound(opening: Opening) throws {
     var bounds = Bounds()
     bounds.depth = try #require(Self.depths[opening])
@@ -21,7 +22,8 @@ struct InterleavingTests {
     print("\(opening): \(report.states) states, \(report.actions) actions, depth \(report.depth)")
   }
 
-  @Test("the search sees what it should: both writes committed, terms with other leaders")
+  @Test(
+    "the search sees what it should: both writes committed, terms with other leaders", .optimized)
   func reach() {
     var bounds = Bounds()
     (bounds.copies, bounds.restarts, bounds.lingers, bounds.expiries) = (0, 0, 0, 0)

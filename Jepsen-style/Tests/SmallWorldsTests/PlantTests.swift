@@ -1,4 +1,5 @@
 import SmallWorlds
+import TestTraits
 import Testing
 
 @Suite("A search bites: planted bugs are found by what comes of them")
@@ -21,7 +22,7 @@ struct PlantTests {
     Case(plant: .blindVote, opening: .contested, rule: "leader completeness", actions: 11),
   ]
 
-  @Test("each classic bug breaks the promise it should", arguments: cases)
+  @Test("each classic bug breaks the promise it should", .optimized, arguments: cases)
   func found(one: Case) {
     var bounds = Bounds()
     bounds.depth = one.actions

@@ -3,6 +3,7 @@ import ClientProtocol
 import Determinism
 import EntryFormat
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import KeyValueStore
@@ -44,7 +45,7 @@ struct RoundTripTests {
   }
 
   @Test(
-    "every kind of command and table, at the size limits",
+    "every kind of command and table, at the size limits", .optimized,
     arguments: [(1, Level(3)), (2, .newest), (3, .newest)] as [(UInt64, Level)])
   func everyCommand(seed: UInt64, level: Level) throws {
     var (random, pair) = (CommandsAtLimits(seed: seed), Pair())
@@ -79,7 +80,7 @@ struct RoundTripTests {
     #expect(tables.isEmpty, "never in a snapshot")
   }
 
-  @Test("a table that is as full as it gets", arguments: TableName.allCases)
+  @Test("a table that is as full as it gets", .optimized, arguments: TableName.allCases)
   func fullTable(_ table: TableName) throws {
     var store = Store()
     store.raise(to: .newest)

@@ -1,12 +1,13 @@
 import Determinism
 import NetworkTypes
+import TestTraits
 import Testing
 
 @testable import LinuxNetwork
 
 @Suite("Replies")
 struct ReplyTests {
-  @Test("whatever bytes come, they are read or refused, never trusted")
+  @Test("whatever bytes come, they are read or refused, never trusted", .optimized)
   func anything() {
     var dice = Dice(seed: 16)
     var read = 0

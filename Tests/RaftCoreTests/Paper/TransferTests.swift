@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import RaftCore
@@ -45,7 +46,8 @@ struct TransferTests {
     try cluster.elect { $0 == others[1] }
   }
 
-  @Test("pitfall 44: a thousand transfers under writes lose nothing and leave no long gap")
+  @Test(
+    "pitfall 44: a thousand transfers under writes lose nothing and leave no long gap", .optimized)
   func thousand() throws {
     var cluster = Cluster(3)
     var leader = try cluster.elect()

@@ -1,5 +1,6 @@
 import Determinism
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import RaftCore
@@ -20,6 +21,7 @@ struct LivenessTests {
 
   @Test(
     "pitfall 41: any partition of three, once healed, has a leader within five timeouts",
+    .optimized,
     arguments: partitions)
   func elects(mask: Int) throws {
     for seed in UInt64(0)..<4 {
@@ -62,6 +64,7 @@ struct LivenessTests {
 
   @Test(
     "pitfall 42: in every graph of five in which one reaches a majority, one leads and commits",
+    .optimized,
     arguments: 0..<32)
   func graphs(block: Int) throws {
     let ids = (1...5).map { NodeID($0) }
@@ -93,7 +96,9 @@ struct LivenessTests {
     }
   }
 
-  @Test("pitfall 43: a follower far behind, whose appends are refused one by one, never campaigns")
+  @Test(
+    "pitfall 43: a follower far behind, whose appends are refused one by one, never campaigns",
+    .optimized)
   func farBehind() throws {
     var limits = Limits()
     limits.appendBytes = 64
@@ -121,6 +126,7 @@ struct LivenessTests {
 
   @Test(
     "pitfall 46: with one direction of one link dead, a leader stays or comes, and writes commit",
+    .optimized,
     arguments: 0..<6)
   func oneWay(which: Int) throws {
     for seed in UInt64(0)..<10 {

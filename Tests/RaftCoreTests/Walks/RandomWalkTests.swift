@@ -1,6 +1,7 @@
 import Determinism
 import RaftCore
 import RaftTypes
+import TestTraits
 import Testing
 
 @Suite("Random walks")
@@ -8,7 +9,9 @@ struct RandomWalkTests {
   /// Blocks of ten seeds.
   static let blocks = UInt64(0)..<20
 
-  @Test("whatever happens nothing breaks, and what is healed makes progress", arguments: blocks)
+  @Test(
+    "whatever happens nothing breaks, and what is healed makes progress", .optimized,
+    arguments: blocks)
   func walk(block: UInt64) throws {
     for seed in (block * 10)..<(block * 10 + 10) {
       var walk = RandomWalk(seed: seed)
@@ -22,19 +25,26 @@ struct RandomWalkTests {
     }
   }
 
-  @Test("members come and go, disks and ballots are lost: nothing breaks", arguments: blocks)
+  @Test(
+    "members come and go, disks and ballots are lost: nothing breaks", .optimized, arguments: blocks
+  )
   func churn(block: UInt64) throws { try walk(block, .churn) }
 
   // No progress is demanded: where two nodes lost the same entry's body, and the third has it only
   // within a snapshot, nobody can lead until a person copies that snapshot (docs/RECOVERY.md). Seed
   // 48 is such a walk.
-  @Test("every disk rots, with a good copy somewhere: nothing is lost", arguments: blocks)
+  @Test(
+    "every disk rots, with a good copy somewhere: nothing is lost", .optimized, arguments: blocks)
   func rot(block: UInt64) throws { try walk(block, .allRot, heals: false) }
 
-  @Test("one state machine at a time errs: nothing breaks, and it is mended", arguments: blocks)
+  @Test(
+    "one state machine at a time errs: nothing breaks, and it is mended", .optimized,
+    arguments: blocks)
   func erring(block: UInt64) throws { try walk(block, .erring) }
 
-  @Test("with lease reads: nothing stale is read from those who lead no more", arguments: blocks)
+  @Test(
+    "with lease reads: nothing stale is read from those who lead no more", .optimized,
+    arguments: blocks)
   func leases(block: UInt64) throws {
     for trouble in [nil, .churn] as [RandomWalk.Trouble?] {
       try walk(block, trouble, leases: true)
@@ -71,7 +81,7 @@ struct RandomWalkTests {
     }
   }
 
-  @Test("the walks meet what they are meant to meet")
+  @Test("the walks meet what they are meant to meet", .optimized)
   func coverage() throws {
     var (elections, installs, reads, transfers) = (0, 0, 0, 0)
     for seed in UInt64(0)..<30 {

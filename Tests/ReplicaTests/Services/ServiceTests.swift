@@ -4,6 +4,7 @@ import KeyValueStore
 import NetworkTypes
 import RaftCore
 import RaftTypes
+import TestTraits
 import Testing
 import VirtualIP
 
@@ -200,6 +201,7 @@ struct ServiceTests {
 
   @Test(
     "never two holders, whoever is killed, cut off or frozen, and one again when all is well",
+    .optimized,
     arguments: 1...20 as ClosedRange<UInt64>)
   func neverTwo(seed: UInt64) {
     let services = (101...104).map { ServiceWorld.service($0, $0 == 104 ? .leader : .spread) }

@@ -4,6 +4,7 @@ import GuardProtocol
 import LinuxNetwork
 import NetworkTypes
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import vipguard
@@ -11,7 +12,7 @@ import Testing
 /// The guard over the real kernel, seen from the other end of the cable. What a body finds out is
 /// returned and expected outside: its thread belongs to no test.
 @Suite(
-  "The guard and the kernel", .serialized, .timeLimit(.minutes(1)),
+  "The guard and the kernel", .realTime, .serialized, .timeLimit(.minutes(1)),
   .enabled(if: OwnNetwork.isPossible, "needs root to make network namespaces"))
 struct KernelTests {
   /// A keeper that has said hello, and the view from the neighbour's side.
