@@ -60,6 +60,8 @@ final class Worker<Job: Sendable>: @unchecked Sendable {
       let group = jobs
       jobs = []
       let done = group.isEmpty ? whenDone : nil
+      // The closure may hold the worker's owner, which would then never be freed.
+      if done != nil { whenDone = {} }
       lock.unlock(withValue: whenDone != nil)
       if let done { return done() }
       if !group.isEmpty { perform(group, self) }
