@@ -151,6 +151,19 @@ struct TimeLimitTests {
     #expect(!talk.isOpen)
   }
 
+  @Test("a single response beyond that limit is sent")
+  func oneLargeResponse() throws {
+    var limits = Limits()
+    limits.unsentBytes = 1000
+    let talk = try Conversation(FakeNode(), limits)
+    talk.channel.isWritable = false
+    talk.channel.pipeline.fireChannelWritabilityChanged()
+    try talk.request("GET", "/v1/kv/a?raw")
+    talk.node.reply(.found([.example("a", Array(repeating: 1, count: 5000)[...])]))
+    talk.run()
+    #expect(talk.isOpen)
+  }
+
   @Test("what all lagging readers hold has a limit of its own, and is given back when they take it")
   func unsentOfAll() throws {
     var limits = Limits()

@@ -52,7 +52,7 @@ package struct Limits: Hashable, Sendable {
   /// one of their connection; more are answered 429.
   package var inFlightBytes = 64 << 20
   /// Bytes of answers that one connection has not taken yet; a reader that lags further is cut off.
-  /// Twice the largest page as JSON, so that one slow page is no offence.
+  /// A single response may be larger.
   package var unsentBytes = 32 << 20
   /// The same of all connections together; at this number the one that is written to is cut off. A
   /// crowd of slow readers costs memory of this order, whatever each of them may do alone.

@@ -1,8 +1,8 @@
 /// What the client will hold, read or wait for at most.
 enum Limits {
-  /// Bytes of a reply's body. A page of the range API is at most 8 MiB by the server's limits; four
-  /// times that leaves room for base64 and JSON, and keeps a broken server from filling the memory.
-  static let replyBytes = 32 << 20
+  /// Bytes of a reply's body. A transaction returns about 10 MiB at most, and a control character
+  /// takes six bytes in JSON. It keeps a broken server from filling the memory.
+  static let replyBytes = 80 << 20
   /// A key or value up to this length is sent as text whatever its escapes cost, so that requests
   /// stay readable.
   static let plainTextBytes = 64

@@ -103,6 +103,34 @@ extension EndToEnd {
       }
     }
 
+    @Test("responses and watches arrive although JSON makes their values six times as large")
+    func escapedPage() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let client = cluster.client(
+          at: cluster.endpoint(1), deadline: .seconds(60), replyTimeout: .seconds(60))
+        let sizes = [
+          SizeLimits.valueBytes, SizeLimits.valueBytes, 1_040_000, SizeLimits.valueBytes,
+        ]
+        for (number, size) in sizes.enumerated() {
+          try await client.put([UInt8(number)], Bytes(repeating: 0, count: size))
+        }
+        let connection = try RawConnection(cluster.endpoint(1), patience: 60)
+        let read = #"{"range":{"key":"\u0000"}},{"range":{"key":"\u0001"}}"#
+        let puts = [1, 3].map { #"{"put":{"key":"\u000\#($0)","value":"","prev":true}}"# }
+        let body = #"{"success":[\#(read),\#(puts.joined(separator: ","))]}"#
+        try connection.send(
+          "POST /v1/txn HTTP/1.1\r\nHost: localhost\r\nContent-Length: \(body.count)\r\n\r\n\(body)"
+        )
+        try #require(try connection.reply()?.status == 200)
+        var found: [Int?] = []
+        for try await change in client.watch(.all, from: Revision(1)) {
+          found += change.events.map { $0.item?.value.count }
+          if found.count >= sizes.count { break }
+        }
+        #expect(found == sizes)
+      }
+    }
+
     private func expectEveryRoute(in called: Set<String>) {
       let routes = Routes.table.filter { $0.method == .post || $0.method == .put }
         .map { "\($0.method == .put ? "PUT" : "POST") \($0.path.description)" }

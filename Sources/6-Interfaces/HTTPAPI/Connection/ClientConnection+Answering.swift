@@ -145,9 +145,11 @@ extension ClientConnection {
     // Once written, the buffer is ours alone again and `clear` keeps its space for the next turn.
     if out.capacity > Self.keptBytes { out = ByteBuffer() } else { out.clear() }
     guard self.context != nil, !context.channel.isWritable else { return }
+    // No client can take a large response at once, so the first one is not lag.
+    let wasLagging = unsentBytes > 0
     unsentBytes += count
     server.gauges.unsentBytes += count
-    if unsentBytes > server.limits.unsentBytes
+    if (wasLagging && unsentBytes > server.limits.unsentBytes)
       || server.gauges.unsentBytes > server.limits.unsentBytesOfAll
     {
       cut()

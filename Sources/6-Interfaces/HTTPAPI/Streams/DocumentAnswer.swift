@@ -69,7 +69,7 @@ final class DocumentAnswer: AnswerSource {
 
   func stop() { source?.stop() }
 
-  /// The connection cuts off a client that has too much to take at once, however fast it reads.
+  /// A whole document could exceed what all connections together may hold unsent.
   /// Chunks are large all the same, because some clients parse each as one document of a watch.
   private func chunk(of bytes: Bytes) -> Bytes {
     let chunk = bytes.prefix(max(1, server.limits.unsentBytes / 2))
