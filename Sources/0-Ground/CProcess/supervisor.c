@@ -71,6 +71,9 @@ static void serve_requests(struct supervisor *self) {
     set_deadline(self, request.deadline);
     if (request.signal == SIGKILL) self->is_killing = true;
     if (request.signal != 0) signal_tree(self, request.signal);
+    if (request.command_signal != 0 && !self->report.has_exited) {
+      kill(self->command, request.command_signal);
+    }
   }
 }
 

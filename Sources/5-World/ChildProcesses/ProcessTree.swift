@@ -53,11 +53,18 @@ package final class ProcessTree: Sendable {
   }
 
   /// Signals every process of the tree. SIGKILL is repeated until none is left.
-  package func signal(_ number: Int32) { request(child_request(signal: number, deadline: 0)) }
+  package func signal(_ number: Int32) {
+    request(child_request(signal: number, command_signal: 0, deadline: 0))
+  }
+
+  /// Signals the command, but not its descendants.
+  package func signalCommand(_ number: Int32) {
+    request(child_request(signal: 0, command_signal: number, deadline: 0))
+  }
 
   /// Moves the time at which the tree is killed.
   package func setDeadline(_ deadline: ContinuousClock.Instant) {
-    request(child_request(signal: 0, deadline: Self.bootTime(deadline)))
+    request(child_request(signal: 0, command_signal: 0, deadline: Self.bootTime(deadline)))
   }
 
   /// The current state.

@@ -42,9 +42,8 @@ enum Limits {
   /// How often signals and the lease are checked while a command runs: a third of the time between
   /// SIGTERM and SIGKILL under the shortest lease.
   static let commandPollInterval: Duration = .milliseconds(50)
-  /// How long the processes that a command leaves behind get before SIGTERM: a `tee` or `logger`
-  /// that reads the command's output exits by itself within milliseconds.
-  static let drainTime: Duration = .milliseconds(200)
+  /// Keys of a lease that an import looks up in its source, one request each, to recognise it.
+  static let comparedLeaseKeys = 100
   /// How long to wait after SIGKILL. Freeing tens of gigabytes takes seconds; what is left then is
   /// another user's, or blocked in the kernel.
   static let killTimeout: Duration = .seconds(10)

@@ -40,7 +40,7 @@ extension EndToEnd {
               let (run, daemon) = try await begin(
                 cluster,
                 [number == SIGINT ? "elect" : "lock", name]
-                  + (number == SIGINT ? ["me"] : []) + ["--ttl", "3s"],
+                  + (number == SIGINT ? ["me"] : []) + ["--ttl", "3s", "--kill-after", "4s"],
                 then: number == 0 ? "exit 7" : "exec sleep 60")
               run.process.signal(number)
               _ = try await cluster.client.lock(name, LockRequest(wait: .seconds(30)))
@@ -53,6 +53,58 @@ extension EndToEnd {
           }
           try await group.waitForAll()
         }
+      }
+    }
+
+    @Test("what a command leaves running may finish, and is not ended without a word")
+    func remains() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let lock = ["lock", "l"] + cluster.connection
+        let finished = try await cluster.kvctl(lock + ["--", "sh", "-c", "(sleep 1; echo all) &"])
+        #expect(finished.code == 0 && finished.output == "all\n" && finished.errors.isEmpty)
+        let ended = try await cluster.kvctl(
+          lock + ["--kill-after", "100ms", "--", "sh", "-c", "sleep 60 &"])
+        #expect(ended.errors.contains("ending the processes that it left running"))
+      }
+    }
+
+    @Test("SIGHUP goes to the command alone, which may reload and go on")
+    func reload() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let script = """
+          trap 'echo reloaded' HUP; (sleep 1; echo worker) & kill -HUP $PPID; wait; wait; echo done
+          """
+        let run = try await cluster.kvctl(
+          ["elect", "e", "me", "--kill-after", "100ms"] + cluster.connection
+            + ["--", "sh", "-c", script])
+        #expect(run.code == 0 && run.output == "reloaded\nworker\ndone\n", "\(run.errors)")
+      }
+    }
+
+    @Test("a lock that was lost since the last renewal gives exit status 3")
+    func lostUnnoticed() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let run = try await cluster.kvctl(
+          ["lock", "l", "--ttl", "1m"] + cluster.connection
+            + ["--", try #require(Programs.found).kvctl, "del", "--prefix", "l/"]
+            + cluster.connection)
+        #expect(run.code == 3 && run.errors.contains("the lock was lost"), "\(run.errors)")
+        #expect(try await cluster.ctl("lock", "").code == 2)
+      }
+    }
+
+    @Test("a watch's command can name any key to kvctl")
+    func escapedKey() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try await cluster.client.put(Array(#"a\tb"#.utf8)[...] + [0xff, 0], [0x76])
+        let kvctl = try #require(Programs.found).kvctl
+        let get = ([kvctl, "get", #""$QUOIN_KEY_ESCAPED""#] + cluster.connection)
+        let run = try cluster.begin(
+          kvctl,
+          ["watch", "a", "--prefix", "--from", "1"] + cluster.connection
+            + ["--", "sh", "-c", get.joined(separator: " ") + "; echo .; kill $PPID"])
+        _ = try await run.process.waitUntilEnded()
+        #expect(Folder.text(run.files + ".out").hasPrefix("v"))
       }
     }
 

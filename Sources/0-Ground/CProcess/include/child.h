@@ -29,6 +29,8 @@ void child_kill_tree(int32_t pid);
 struct child_request {
   /// Sent to the whole tree; 0: none. SIGKILL is repeated until the tree is gone.
   int32_t signal;
+  /// Sent to the command alone, if it still runs; 0: none.
+  int32_t command_signal;
   /// When to kill the tree, in nanoseconds of CLOCK_BOOTTIME; 0: unchanged.
   int64_t deadline;
 };

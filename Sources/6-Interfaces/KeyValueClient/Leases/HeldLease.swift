@@ -46,6 +46,20 @@ public final class HeldLease: Sendable {
   /// Returns, too, when the waiting task is cancelled.
   public func untilLost() async { await term.untilOver() }
 
+  /// See `HeldLock.wasLost`.
+  func wasLost(holding lock: LockGuard) async -> Bool {
+    guard isAlive else { return true }
+    let end = end
+    do throws(ClientError) {
+      _ = try await client.renewLease(id, holding: lock)
+      return false
+    } catch {
+      term.renewalFailed(error)
+      // After `end` it may have expired only while this request waited.
+      return [.leaseNotFound, .lockLost].contains(error.code) && .now < end
+    }
+  }
+
   /// Ends the lease now, and deletes its keys.
   public func revoke() async throws(ClientError) {
     renewals.cancel()

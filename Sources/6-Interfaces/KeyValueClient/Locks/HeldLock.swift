@@ -28,6 +28,10 @@ public final class HeldLock: Sendable {
   /// by hand is noticed at the next renewal, after a third of its time.
   public func untilLost() async { await lease.untilLost() }
 
+  /// Whether it was lost at some time up to now. Unlike `isHeld` it asks the cluster, and so finds
+  /// a revocation since the last renewal.
+  package func wasLost() async -> Bool { await lease.wasLost(holding: proof) }
+
   /// Gives it back: the next one in the queue has it.
   public func release() async throws(ClientError) {
     // Its keys are all that the lock is.

@@ -30,6 +30,7 @@ struct LockCommand: AsyncParsableCommand {
   var command: [String] = []
 
   func validate() throws {
+    try HoldingOptions.check(name)
     guard (1...1000).contains(slots) else { throw ValidationError("--slots is from 1 to 1000.") }
   }
 
@@ -63,6 +64,8 @@ struct ElectCommand: AsyncParsableCommand {
   @Argument(parsing: .postTerminator, help: "What to run.")
   var command: [String] = []
 
+  func validate() throws { try HoldingOptions.check(name) }
+
   func run() async throws {
     let request = LockRequest(timeToLive: holding.ttl.duration, wait: holding.patience)
     let leadership = try await connection.client().campaign(
@@ -78,6 +81,15 @@ struct HoldingOptions: ParsableArguments {
   var ttl = TimeText(.seconds(10))
   @Option(help: "How long to wait for its turn, 0 to try once; else as long as it takes.")
   var wait: WaitText?
+
+  static func check(_ name: KeyText) throws {
+    guard name.bytes.isEmpty else { return }
+    throw ValidationError("The name is empty: is a variable not set?")
+  }
+
+  func validate() throws {
+    guard ttl.duration >= .seconds(1) else { throw ValidationError("--ttl is at least 1s.") }
+  }
 
   /// A year is as long as it takes.
   var patience: Duration { wait?.duration ?? .seconds(365 * 86_400) }

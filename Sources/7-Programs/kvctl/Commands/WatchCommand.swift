@@ -12,7 +12,8 @@ struct WatchCommand: AsyncParsableCommand {
       json prints a line for each revision. A lost connection is replaced, and nothing is missed.
 
       A command finds the change in QUOIN_REVISION, QUOIN_TYPE, QUOIN_KEY and QUOIN_VALUE, and the \
-      value as its standard input. The next change waits until it is done:
+      exact value as its standard input. QUOIN_KEY_ESCAPED is the key as kvctl's arguments take \
+      it. The next change waits until it is done:
       kvctl watch --prefix config/ -- systemctl reload shop
       """)
 

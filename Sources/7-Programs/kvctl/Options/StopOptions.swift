@@ -4,6 +4,7 @@ internal import ArgumentParser
 struct StopOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "How long the command and its descendants get to exit before SIGKILL.", valueName: "time"))
+      "How long the command's processes get to exit: by themselves after it, and before SIGKILL.",
+      valueName: "time"))
   var killAfter = TimeText(.seconds(5))
 }

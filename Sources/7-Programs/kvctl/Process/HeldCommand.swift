@@ -30,12 +30,13 @@ struct HeldCommand {
         "cannot end all processes of \(words[0]): \(cause); the lock is left to expire, so find "
           + "and end them now")
     }
-    let (isHeld, cause) = (lock.isHeld, renewalFailure)
+    let wasLost = await lock.wasLost()
+    let cause = renewalFailure
     try? await lock.release()
-    guard isHeld, !wasCutShort else {
-      let event = isHeld ? "could not be renewed in time" : "was lost"
-      throw CommandFailure(
-        "the lock \(event), and \(words[0]) was ended\(cause)", status: .negative)
+    guard !wasLost, !wasCutShort else {
+      let event = wasLost ? "was lost" : "could not be renewed in time"
+      let effect = wasCutShort ? ", and \(words[0]) was ended" : " while \(words[0]) ran"
+      throw CommandFailure("the lock \(event)\(effect)\(cause)", status: .negative)
     }
     exit(status.shellCode)
   }
@@ -84,21 +85,43 @@ struct HeldCommand {
     var wasCutShort = false
     var deadline: ContinuousClock.Instant?
     var exitTime: ContinuousClock.Instant?
+    var wasSignalled = false
     while !command.isOver {
       if case let latest = killTime, latest != deadline {
         command.tree.setDeadline(latest)
         deadline = latest
       }
-      // The command decides what Ctrl-C means: an interactive one goes on.
-      if let signal = StopSignals.take(), !signal.isKeystroke { command.stop(with: signal.number) }
-      if command.state.exitStatus != nil { exitTime = exitTime ?? .now }
-      if let exitTime, .now >= exitTime + Limits.drainTime { command.terminate() }
+      if let signal = StopSignals.take() {
+        wasSignalled = true
+        forward(signal, to: command)
+      }
+      if let status = command.state.exitStatus {
+        let since = exitTime ?? .now
+        exitTime = since
+        // What it left behind may be finishing its output, as in `tee >(gzip > log.gz)`.
+        let wasStopped = wasSignalled && status != .exited(0)
+        if wasStopped || .now >= since + gracePeriod { endRemains(of: command) }
+      }
       if .now >= terminationTime {
-        wasCutShort = wasCutShort || exitTime == nil
+        wasCutShort = wasCutShort || exitTime == nil || !command.isStopping
         command.terminate()
       }
       await command.poll()
     }
     return wasCutShort || command.state.hasExpired
+  }
+
+  /// The command decides what Ctrl-C and SIGHUP mean: an interactive one goes on, a service reloads.
+  private func forward(_ signal: StopSignals.Received, to command: RunningCommand) {
+    if signal.number == SIGHUP { return command.tree.signalCommand(SIGHUP) }
+    if !signal.isKeystroke { command.stop(with: signal.number) }
+  }
+
+  private func endRemains(of command: RunningCommand) {
+    if !command.isStopping {
+      Terminal.complain(
+        "\(words[0]) has exited; ending the processes that it left running (see --kill-after)")
+    }
+    command.terminate()
   }
 }

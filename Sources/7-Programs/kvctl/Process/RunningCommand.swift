@@ -24,6 +24,9 @@ final class RunningCommand {
     state.isGone || state.isAbandoned || killedAt.map { .now > $0 + Limits.killTimeout } == true
   }
 
+  /// Whether the grace period has begun.
+  var isStopping: Bool { killTime != nil }
+
   /// Begins the grace period.
   /// - Parameter number: the signal for the whole tree; nil if the terminal has sent one.
   func stop(with number: Int32?) {

@@ -47,6 +47,7 @@ struct WatchHandler: Sendable {
   ) throws(CommandFailure) -> RunningCommand {
     let value = event.item?.value ?? []
     var variables = Environment.current.forHandler(of: event.keyText)
+    variables["QUOIN_KEY_ESCAPED"] = EscapedText.string(event.key)
     variables["QUOIN_REVISION"] = "\(revision.number)"
     variables["QUOIN_TYPE"] = event.typeName
     variables["QUOIN_VALUE"] = String(decoding: value, as: UTF8.self)
