@@ -42,14 +42,18 @@ package struct BackupReader<Files: FileSystem> {
 
   private let files: Files
   private let all: [BackupFile]
+  private let heartbeats: [BackupHeartbeat]
 
   package init(_ files: Files) throws(FileFault) {
     self.files = files
+    // Before the listing: a node that runs replaces them, and would be ahead of the listed files.
+    heartbeats = BackupFile.all(try files.list("")).filter { $0.kind == .heartbeat }
+      .compactMap { BackupHeartbeat($0, in: files) }
     all = BackupFile.all(try files.list(""))
   }
 
   /// The time of the newest heartbeat; nil in a directory that has none.
-  package var lastHeartbeat: LogTime? { heartbeats().map(\.time).max() }
+  package var lastHeartbeat: LogTime? { heartbeats.map(\.time).max() }
 
   /// The state at the end of a second; without one, the newest.
   /// - Parameter load: reads a snapshot; nil: it is damaged, and the one before takes its place.
@@ -72,7 +76,7 @@ package struct BackupReader<Files: FileSystem> {
       else { continue }
       if try replay(&state, until: end) { return state }
       let (index, hash) = (state.position.index, state.store.stateHash)
-      let heartbeats = heartbeats().filter { $0.state.cluster == head.cluster }
+      let heartbeats = self.heartbeats.filter { $0.state.cluster == head.cluster }
       let idle = heartbeats.filter { $0.state.stateHash == hash }.map(\.time)
       let known = idle.reduce(state.store.appliedTime, max)
       if known > end { return state }
@@ -99,10 +103,6 @@ package struct BackupReader<Files: FileSystem> {
       && all.contains {
         $0.cluster.epoch < head.cluster.epoch && $0.made >= head.logTime.milliseconds / 1000
       }
-  }
-
-  private func heartbeats() -> [BackupHeartbeat] {
-    all.filter { $0.kind == .heartbeat }.compactMap { BackupHeartbeat($0, in: files) }
   }
 
   /// Those whose header can be read, the oldest first.

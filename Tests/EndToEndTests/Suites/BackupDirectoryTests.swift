@@ -68,6 +68,30 @@ extension EndToEnd {
       }
     }
 
+    @Test("a restore waits for a node's first heartbeat, and fails if the last files are lost")
+    func lostTail() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let backups = try await start(cluster)
+        try await wait(untilSecond: time(nil) + 1)
+        try await cluster.client.put("a", "1")
+        let second = time(nil)
+        try await wait(untilSecond: second + 1)
+        let early = try await cluster.kvctl(["restore", backups, "--at", text(second)])
+        #expect(early.output.hasPrefix("1 key at"), "\(early.errors)")
+        #expect(try await cluster.stop(1) == .exit(0))
+        try cluster.start(1)
+        try await cluster.serves()
+        for name in Folder.names(in: backups) where name.hasSuffix(".log") {
+          unlink("\(backups)/\(name)")
+        }
+        let refused = try await cluster.ctl("restore", backups, "--prefix", "a")
+        #expect(refused.code == 1 && refused.errors.contains("are missing"))
+        #expect(try await cluster.client.get("a") != nil)
+        let last = try #require(refused.errors.split(separator: "'").dropFirst().first)
+        #expect(try await cluster.kvctl(["restore", backups, "--at", String(last)]).code == 0)
+      }
+    }
+
     @Test("a time after the last write restores if backups ran then, and is refused if not")
     func idle() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
@@ -87,8 +111,9 @@ extension EndToEnd {
         for name in Folder.names(in: backups) where name.hasSuffix(".heartbeat") {
           unlink("\(backups)/\(name)")
         }
+        let now = text(time(nil))
         for mode in [[], ["--prefix", "a"] + cluster.connection] {
-          let refused = try await cluster.kvctl(["restore", backups, "--at", "now"] + mode)
+          let refused = try await cluster.kvctl(["restore", backups, "--at", now] + mode)
           #expect(refused.code == 1 && refused.errors.contains("the backups end at"))
         }
       }

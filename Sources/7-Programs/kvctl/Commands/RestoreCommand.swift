@@ -95,15 +95,16 @@ struct RestoreCommand: AsyncParsableCommand {
     let epoch = state.hasLaterEpoch ? " of epoch \(state.descriptor.cluster.epoch)" : ""
     let end = "the backups\(epoch) end at \(known.utc)"
     guard let at else {
-      if let missing { Terminal.complain("\(end): \(missing)") }
-      return state
+      guard let missing else { return state }
+      throw CommandFailure(
+        "\(end): \(missing). Add them, or accept the loss with --at '\(known.utc)' (with "
+          + "--prefix, an earlier time); nothing was changed")
     }
     // Their last second is known in part: enough to look at, not enough to overwrite keys with.
     guard prefix == nil, at.time.second == known.second else {
       let cause = missing ?? "nothing in \(directory) shows that they ran after that"
-      throw CommandFailure(
-        "\(end): \(cause). Choose an earlier time, or leave out --at for the newest state; "
-          + "nothing was changed")
+      let newest = missing == nil ? ", or leave out --at for the newest state" : ""
+      throw CommandFailure("\(end): \(cause). Choose an earlier time\(newest); nothing was changed")
     }
     Terminal.complain("\(end): later writes are not in them")
     return state
@@ -131,21 +132,17 @@ struct RestoreCommand: AsyncParsableCommand {
   /// requested, waits for its next heartbeat.
   private func open() async throws -> Reader {
     let files = PosixFileSystem(root: directory, access: .readOnly)
-    let reader = try Reader(files)
-    guard let at, let last = reader.lastHeartbeat, last.second <= at.time.second else {
-      return reader
-    }
-    let due = time_t(clamping: last.second + 3) + Backups.Limits.logSeconds
-    guard time(nil) < due else { return reader }
-    Terminal.complain("waiting for the node to back up \(at.time.utc)")
-    // Two heartbeats: the first may be from within the requested second.
-    var (seen, deadline) = (last, due)
-    while seen.second <= at.time.second, time(nil) < deadline {
+    var reader = try Reader(files)
+    guard let at else { return reader }
+    let deadline = min(time_t(clamping: at.time.second), time(nil)) + Backups.Limits.logSeconds + 3
+    var isWaiting = false
+    while reader.lastHeartbeat?.second ?? 0 <= at.time.second, time(nil) < deadline {
+      if !isWaiting { Terminal.complain("waiting for the node to back up \(at.time.utc)") }
+      isWaiting = true
       try await Task.sleep(for: .milliseconds(500))
-      guard let next = try Reader(files).lastHeartbeat, next > seen else { continue }
-      (seen, deadline) = (next, due + Backups.Limits.logSeconds)
+      reader = try Reader(files)
     }
-    return try Reader(files)
+    return reader
   }
 
   private func sentence(_ fault: Reader.Fault) -> String {

@@ -34,7 +34,7 @@ struct Reversion {
       if item != nil { new = try await now.next() }
       guard was?.value != item?.value else { continue }
       // A lock of then would be held for ever, and one of now be taken from its holder.
-      guard (was ?? item)?.lease == nil else {
+      guard was?.lease == nil, item?.lease == nil else {
         leased += 1
         continue
       }

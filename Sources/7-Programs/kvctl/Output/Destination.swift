@@ -91,7 +91,7 @@ final class Destination {
     guard stat(name, &status) == 0 || errno == ENOENT || errno == ENOTDIR else {
       throw failure(name, Errno(rawValue: errno))
     }
-    guard FileKind.of(name) != .directory else {
+    guard FileKind.of(name) != .directory, !name.hasSuffix("/") else {
       throw CommandFailure("\(name) is a directory: name a file in it", status: .usage)
     }
     var path = FilePath(name)

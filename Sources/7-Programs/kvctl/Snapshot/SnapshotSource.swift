@@ -1,3 +1,4 @@
+internal import Backups
 internal import BinaryCodec
 internal import KeyValueStore
 internal import PosixStorage
@@ -30,6 +31,12 @@ struct SnapshotSource {
         "\(path) is not a regular file: write the snapshot to one first", status: .usage)
     }
     name = absolute.lastComponent?.string ?? ""
+    // The other files of a backup directory have a snapshot's frame.
+    if let kind = BackupFile(name: name)?.kind, kind != .snapshot {
+      throw CommandFailure(
+        "\(path) is a backup's \(kind.rawValue) file, not a snapshot: check its directory with "
+          + "kvctl restore", status: .usage)
+    }
     files = PosixFileSystem(
       root: absolute.removingLastComponent().string, access: .readOnly)
     do throws(LogFault) {
