@@ -1,3 +1,4 @@
+import Glibc
 import KeyValueClient
 import Testing
 
@@ -36,6 +37,10 @@ extension EndToEnd {
         let new = try await cluster.client.lock("shop/l")
         let done = try await cluster.ctl("revert", "shop/", "--revision", "\(old.token.number)")
         #expect(done.output.contains("2 keys with a lease"))
+        let then = try await cluster.client.put("owner", "nobody").revision
+        try await cluster.client.put("owner", "me", lease: new.lease.id)
+        _ = try await cluster.ctl("revert", "owner", "--revision", "\(then.number)")
+        #expect(try await cluster.client.get("owner")?.lease == new.lease.id)
         try await cluster.client.put("k", "mine", holding: new.proof)
         #expect(try await cluster.ctl("export", "shop/").errors.contains("--skip-leased"))
         #expect(try await cluster.ctl("export", "shop/", "--skip-leased").output.isEmpty)
@@ -57,6 +62,46 @@ extension EndToEnd {
           #expect(try await cluster.client.get("leased")?.lease == lease)
           let last = try await source.client.put("k0", "there").revision
           #expect(try #require(try await cluster.client.get("k0")).modRevision > last)
+        }
+      }
+    }
+
+    @Test("an import knows its own leases again, and attaches no key to another of that number")
+    func leaseNumbers() async throws {
+      try await Cluster.use(nodes: 1) { source in
+        try await Cluster.use(nodes: 1) { cluster in
+          let words =
+            ["import", "--from-etcd", source.endpoint(1).description] + cluster.connection
+          let lease = try await source.client.grantLease(.seconds(60)).id
+          try await source.client.put("there", "v", lease: lease)
+          for _ in 0..<2 { #expect(try await cluster.kvctl(words).code == 0) }
+          try await cluster.client.delete(.all, all: true)
+          try await cluster.client.put("here", "v", lease: lease)
+          let refused = try await cluster.kvctl(words)
+          #expect(refused.code == 1 && refused.errors.contains("is not the same lease"))
+          #expect(try await cluster.client.get("there") == nil)
+        }
+      }
+    }
+
+    @Test("an import that follows copies its backlog when it is interrupted")
+    func backlog() async throws {
+      try await Cluster.use(nodes: 1) { source in
+        try await Cluster.use(nodes: 1) { cluster in
+          let run = try cluster.begin(
+            try #require(Programs.found).kvctl,
+            ["import", "--follow", "--from-etcd", source.endpoint(1).description]
+              + cluster.connection)
+          _ = try await eventually("it follows") {
+            Folder.text(run.files + ".out").contains("copied") ? true : nil
+          }
+          run.process.signal(SIGSTOP)
+          let value = String(repeating: "v", count: 1 << 20)
+          for number in 0..<12 { try await source.client.put("k\(number)", value) }
+          for number in [SIGINT, SIGCONT] { run.process.signal(number) }
+          let done = try await run.finish()
+          #expect(done.code == 0, "\(done.errors)")
+          #expect(try await cluster.client.get("k11") != nil)
         }
       }
     }

@@ -105,13 +105,7 @@ struct ImportCommand: AsyncParsableCommand {
           + "\(work.revision)")
       try printer.flush()
       try work.checkComplete()
-      guard follow else { return work }
-      try await work.follow()
-      try work.checkComplete()
-      try printer.line(
-        "followed \(Figures.grouped(work.followed)) changes: everything up to etcd's revision "
-          + "\(work.revision) is here")
-      try printer.flush()
+      if follow { try await work.follow() }
       return work
     }
     // Cancelled, it stops listening; what it is writing it still writes.
@@ -120,7 +114,17 @@ struct ImportCommand: AsyncParsableCommand {
       working.cancel()
     }
     defer { watching.cancel() }
-    let work = try await working.value
+    var work = try await working.value
+    if follow {
+      Interruption.stopWatching()
+      try await work.catchUp()
+      try work.checkComplete()
+      var printer = Printer()
+      try printer.line(
+        "followed \(Figures.grouped(work.followed)) changes: everything up to etcd's revision "
+          + "\(work.revision) is here")
+      try printer.flush()
+    }
     // For as long as their clients take to change over.
     await leases.renew()
     let missing = follow ? try await work.missing() : 0

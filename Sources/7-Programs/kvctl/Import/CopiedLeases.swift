@@ -1,3 +1,4 @@
+internal import BinaryCodec
 internal import ClientProtocol
 internal import KeyValueClient
 
@@ -17,10 +18,28 @@ actor CopiedLeases {
   func has(_ number: UInt64) async throws(ClientError) -> Bool {
     if let known = seconds[number] { return known != nil }
     let granted = try await source.timeToLive(of: number)
+    if let granted, let existing = try await client.copyLease(LeaseID(number), seconds: granted) {
+      guard try await isCopy(existing, seconds: granted) else {
+        throw ClientError(
+          .badRequest,
+          "lease \(number) exists in both clusters and is not the same lease: its keys would "
+            + "expire with the wrong one. Revoke it here, or let it expire, and repeat the import",
+          outcome: .notApplied, retryable: false)
+      }
+      _ = try await client.renewLease(existing.id)
+    }
     seconds[number] = .some(granted)
-    guard let granted else { return false }
-    try await client.copyLease(LeaseID(number), seconds: granted)
-    return true
+    return granted != nil
+  }
+
+  /// Whether an earlier import granted it. Two Quoin clusters often use the same numbers.
+  private func isCopy(_ lease: LeaseView, seconds: UInt64) async throws(ClientError) -> Bool {
+    guard lease.duration == .seconds(seconds) else { return false }
+    for key in lease.keys.prefix(Limits.comparedLeaseKeys) {
+      let item = try await source.page(from: key, at: 0, limit: 1).items.first
+      if item?.key == key, item?.lease == lease.id.number { return true }
+    }
+    return lease.keys.isEmpty
   }
 
   /// Their clients renew them there and not here, until they change over. Until the task is

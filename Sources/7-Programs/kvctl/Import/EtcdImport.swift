@@ -53,11 +53,8 @@ struct EtcdImport {
       do throws(ClientError) {
         let changes = try await source.changes(after: revision)
         while !Interruption.isRequested {
-          let news = try await changes.next()
-          followed += try await write(news.changes)
+          try await apply(changes.next())
           isFailing = false
-          revision = max(revision, news.revision)
-          bar.update(share: nil, "\(Figures.grouped(followed)) changes, to revision \(revision)")
         }
       } catch {
         guard !Interruption.isRequested else { break }
@@ -71,6 +68,22 @@ struct EtcdImport {
       }
     }
     bar.clear()
+  }
+
+  /// Copies the changes that etcd has had until now and that `follow` has not reached.
+  mutating func catchUp() async throws(ClientError) {
+    let target = revision + (try await missing())
+    guard revision < target else { return }
+    Terminal.complain("copying the changes up to revision \(target); interrupt again to give up")
+    let changes = try await source.changes(after: revision)
+    while revision < target { try await apply(changes.next()) }
+    bar.clear()
+  }
+
+  private mutating func apply(_ news: EtcdChanges.News) async throws(ClientError) {
+    followed += try await write(news.changes)
+    revision = max(revision, news.revision)
+    bar.update(share: nil, "\(Figures.grouped(followed)) changes, to revision \(revision)")
   }
 
   /// How many revisions of etcd's are not here yet.
