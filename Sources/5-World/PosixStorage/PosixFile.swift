@@ -35,6 +35,8 @@ public final class PosixFile: StoredFile, Sendable {
 
   /// pread(2) until `count` bytes are there or the file ends.
   public func read(_ count: Int, at offset: Int) throws(FileFault) -> [UInt8] {
+    // With no capacity the initialiser writes to the empty array that all threads share.
+    guard count > 0 else { return [] }
     var fault: Errno?
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
       (filled, fault) = fill(UnsafeMutableRawBufferPointer(buffer), at: offset)

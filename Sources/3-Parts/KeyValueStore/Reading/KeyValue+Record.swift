@@ -4,7 +4,8 @@ internal import ClientProtocol
 extension KeyValue {
   /// A copy of a record: key and value share one buffer.
   init(_ record: Record) {
-    let bytes = [UInt8](unsafeUninitializedCapacity: record.byteCount) { target, count in
+    // At least one byte: see `Page.copiedBytes`.
+    let bytes = [UInt8](unsafeUninitializedCapacity: max(1, record.byteCount)) { target, count in
       record.copyBytes(to: target, from: 0)
       count = record.byteCount
     }

@@ -47,14 +47,7 @@ struct Page {
   ) -> RangeResult {
     budget.items -= records.count
     budget.bytes -= bytes
-    let buffer = [UInt8](unsafeUninitializedCapacity: bytes) { target, written in
-      for record in records {
-        let run = UnsafeMutableRawBufferPointer(target)
-        let source = content == .keysOnly ? record.key : record.keyAndValue
-        UnsafeMutableRawBufferPointer(rebasing: run[written...]).copyMemory(from: source)
-        written += source.count
-      }
-    }
+    let buffer = copiedBytes()
     var items: [KeyValue] = []
     items.reserveCapacity(records.count)
     var start = 0
@@ -66,5 +59,18 @@ struct Page {
     }
     return RangeResult(
       items: items, count: UInt64(count), more: wantsItems && more, readRevision: revision)
+  }
+
+  private func copiedBytes() -> [UInt8] {
+    // With no capacity the initialiser writes to the empty array that all threads share.
+    guard bytes > 0 else { return [] }
+    return [UInt8](unsafeUninitializedCapacity: bytes) { target, written in
+      for record in records {
+        let run = UnsafeMutableRawBufferPointer(target)
+        let source = content == .keysOnly ? record.key : record.keyAndValue
+        UnsafeMutableRawBufferPointer(rebasing: run[written...]).copyMemory(from: source)
+        written += source.count
+      }
+    }
   }
 }
