@@ -3,8 +3,8 @@ package import Testing
 
 /// For suites that wait for sockets, threads, child processes or timers. Use it with `.serialized`.
 ///
-/// Parallel tests share one thread for each core, so beside tests that compute these would time out,
-/// and beside each other they could block every thread. They run one at a time, after the others.
+/// Parallel tests share one thread for each core, so these would time out beside tests that
+/// compute, and could block every thread beside each other. They take turns after the others.
 package struct RealTimeTrait: SuiteTrait, TestScoping {
   private static let queue = Queue()
 

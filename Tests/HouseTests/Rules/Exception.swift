@@ -11,6 +11,9 @@ struct Exception: Sendable {
   static let all: [Exception] = [
     Exception(
       path: "Sources/1-Vocabulary/RaftTypes/Identities.swift", rule: "file name",
-      reason: "numbers with a type of their own, a few lines each, read together")
+      reason: "numbers with a type of their own, a few lines each, read together"),
+    Exception(
+      path: "Tests/TestTraits/RealTimeTrait.swift", rule: "no sleep in tests",
+      reason: "it measures the processor time of other tests over an interval"),
   ]
 }

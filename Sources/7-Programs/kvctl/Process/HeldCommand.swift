@@ -111,7 +111,7 @@ struct HeldCommand {
     return wasCutShort || command.state.hasExpired
   }
 
-  /// The command decides what Ctrl-C and SIGHUP mean: an interactive one goes on, a service reloads.
+  /// The command decides what Ctrl-C and SIGHUP mean: a shell goes on, a service reloads.
   private func forward(_ signal: StopSignals.Received, to command: RunningCommand) {
     if signal.number == SIGHUP { return command.tree.signalCommand(SIGHUP) }
     if !signal.isKeystroke { command.stop(with: signal.number) }
