@@ -137,23 +137,29 @@ build_facts() {
 
 # Whether a binary is the one that was last built here, and no source has changed since that build
 # began. It goes by ctime, so a source that was restored with its old date counts as changed.
+# Further arguments are more directories of sources.
 is_built() {
   local stamp=$programs/.built-$1
   [[ -x $programs/$1 && -e $stamp && $(<"$stamp") == "$(build_facts "$1")" ]] || return 1
   [[ -z $(find "$root"/Package.{swift,resolved} "$root"/{Sources,Jepsen-style/Sources} \
-    "$root"/Tests/RequestCost "$root/scripts/build.sh" -cnewer "$stamp" -print -quit) ]]
+    "$root"/Tests/RequestCost "$root/scripts/build.sh" "${@:2}" -cnewer "$stamp" -print -quit) ]]
+}
+
+# Records that the named binaries are built from the sources as they were when `$1` was touched.
+mark_built() {
+  local product
+  for product in "${@:2}"; do
+    build_facts "$product" >"$programs/.built-$product"
+    touch --reference="$1" "$programs/.built-$product"
+  done
 }
 
 link_programs() {
-  local product
   touch "$programs/.began"
   if has_static_runtime; then local -x QUOIN_STATIC_RUNTIME=1; fi
   QUOIN_EXECUTABLES=$* swift_build
   copy_out "$@"
-  for product in "$@"; do
-    build_facts "$product" >"$programs/.built-$product"
-    touch --reference="$programs/.began" "$programs/.built-$product"
-  done
+  mark_built "$programs/.began" "$@"
 }
 
 # Builds those of the named binaries that are out of date.
@@ -166,14 +172,23 @@ build_programs() {
 }
 
 link_everything() {
+  touch "$programs/.began-tests"
   swift_build --build-tests
   copy_out quoinPackageTests.xctest
   # The test bundle cannot have a static runtime, so the binaries are linked a second time.
-  link_programs kvnode kvctl vipguard faultlab RequestCost
+  link_programs "$@"
+  mark_built "$programs/.began-tests" quoinPackageTests.xctest
 }
 
-# Builds every module, binary, example and test.
-build_everything() { with_scratch link_everything; }
+# Builds every module, binary, example and test. SwiftPM would take the second linking for a change.
+build_everything() {
+  local binaries=(kvnode kvctl vipguard faultlab RequestCost)
+  if is_built quoinPackageTests.xctest "$root"/{Tests,Jepsen-style/Tests}; then
+    build_programs "${binaries[@]}"
+  else
+    with_scratch link_everything "${binaries[@]}"
+  fi
+}
 
 link_tests() {
   QUOIN_TESTS=$* swift_build --product quoinPackageTests
