@@ -72,7 +72,7 @@ extension EndToEnd {
     private func client(of cluster: Cluster, _ user: String) -> KeyValueClient {
       KeyValueClient(
         ClientConfiguration(
-          endpoints: cluster.endpoints, deadline: .seconds(10),
+          endpoints: cluster.endpoints, deadline: .seconds(10), replyTimeout: .seconds(10),
           credentials: .password(user: user, password: "geheim-\(user)")))
     }
 

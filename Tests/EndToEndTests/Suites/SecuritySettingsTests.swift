@@ -125,13 +125,15 @@ extension EndToEnd {
         let file = cluster.folder.path + "/password"
         try "the first one\n".write(toFile: file, atomically: true, encoding: .utf8)
         try await run("auth", "enable", "--password-file", file)
+        try await run("user", "add", "ann", "--password-file", file)
+        try await run("user", "grant", "ann", "root")
         try await run("put", "k", "old")
         let watch = try begin(
-          cluster, ["QUOIN_USER=root", "QUOIN_PASSWORD_FILE=\(file)"],
+          cluster, ["QUOIN_USER=ann", "QUOIN_PASSWORD_FILE=\(file)"],
           ["watch", "k", "--from", "1", "--timeout", "30s"])
         try await wait(for: "old", in: watch.files + ".out")
         try "another one\n".write(toFile: file, atomically: true, encoding: .utf8)
-        try await run("user", "passwd", "root", "--password-file", file)
+        try await run("user", "passwd", "ann", "--password-file", file)
         try await run("put", "k", "new")
         try await wait(for: "new", in: watch.files + ".out")
         watch.process.end()
