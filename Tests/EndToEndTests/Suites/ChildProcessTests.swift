@@ -128,11 +128,15 @@ extension EndToEnd {
     func watch() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         try await cluster.client.put("k", "v")
-        let (run, daemon) = try await begin(
-          cluster, ["watch", "k", "--from", "1", "--kill-after", "100ms"], then: "true")
-        run.process.signal(SIGTERM)
-        #expect(try await run.process.waitUntilEnded() == .signal(SIGTERM))
-        #expect(!isRunning(daemon))
+        // Repeated, because the way it ends depends on the thread that notices the signal.
+        for _ in 1...15 {
+          let (run, daemon) = try await begin(
+            cluster, ["watch", "k", "--from", "1", "--kill-after", "100ms"], then: "true")
+          run.process.signal(SIGTERM)
+          let ending = try await run.process.waitUntilEnded()
+          #expect(ending == .signal(SIGTERM))
+          #expect(!isRunning(daemon))
+        }
       }
     }
 

@@ -42,7 +42,11 @@ enum StopSignals {
     // Nobody wants a core dump of an orderly stop.
     if number != SIGQUIT {
       signal(number, SIG_DFL)
-      kill(getpid(), number)
+      // Worker threads block signals, and another thread might take it only after `exit` below.
+      var unblocked = sigset_t()
+      sigaddset(&unblocked, number)
+      pthread_sigmask(SIG_UNBLOCK, &unblocked, nil)
+      raise(number)
     }
     Glibc.exit(128 + number)
   }
