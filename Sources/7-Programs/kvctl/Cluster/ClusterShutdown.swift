@@ -5,7 +5,7 @@ internal import Glibc
 struct ClusterShutdown {
   /// How long a node may take to hand leadership over, finish its writes and close: several
   /// elections, and the ten seconds that it gives its last backup.
-  static let patience: Duration = .seconds(15)
+  static let timeout: Duration = .seconds(15)
 
   private var running: [NodeProcess] = []
   /// What still runs on one of the directories, and why it was left alone.
@@ -27,7 +27,7 @@ struct ClusterShutdown {
   /// Waits until they have ended; how many there were, and which of them had to be killed. Throws
   /// when something still runs on one of the directories.
   func finish() async throws -> (ended: Int, killed: [Int32]) {
-    let slow = await Self.wait(for: running, atMost: Self.patience)
+    let slow = await Self.wait(for: running, atMost: Self.timeout)
     for process in slow { try process.signal(SIGKILL) }
     if let process = await Self.wait(for: slow, atMost: .seconds(5)).first {
       throw CommandFailure(

@@ -42,7 +42,7 @@ struct ClusterStart {
   /// Ends what was started here.
   func undo() async {
     for (_, process) in children { process.signal(SIGTERM) }
-    let end = ContinuousClock.now + ClusterShutdown.patience
+    let end = ContinuousClock.now + ClusterShutdown.timeout
     while children.contains(where: { $0.process.exitStatus() == nil }), ContinuousClock.now < end {
       try? await Task.sleep(for: .milliseconds(20))
     }
