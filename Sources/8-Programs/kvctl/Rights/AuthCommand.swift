@@ -1,5 +1,4 @@
 internal import ArgumentParser
-internal import JSONText
 internal import KeyValueClient
 
 struct AuthCommand: AsyncParsableCommand {
@@ -15,14 +14,13 @@ struct AuthCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let document = try await connection.client().rightsDocument("/v1/auth")
+      let (status, document) = try await connection.client().authenticationDocument()
       var printer = Printer()
       if output.format == .json {
         try printer.line(document)
       } else {
-        let view = try RightsDocument(document)
-        let name = view.user.map { "; you are \($0)" } ?? ""
-        try printer.line(view.isEnabled ? "users must sign in\(name)" : "open to everybody")
+        let name = status.user.map { "; you are \($0)" } ?? ""
+        try printer.line(status.isEnabled ? "users must sign in\(name)" : "open to everybody")
       }
       try printer.flush()
     }
@@ -42,15 +40,9 @@ struct AuthCommand: AsyncParsableCommand {
 
     func run() async throws {
       let client = try connection.client()
-      let users = try RightsDocument(try await client.rightsDocument("/v1/users")).users
-      var body = "{}"
-      var password: String?
-      if !users.contains(where: { $0.name == "root" }) {
-        let new = try SignIn.newPassword(of: "root", passwordFile)
-        body = JSONBody.text([("password", new)])
-        password = new
-      }
-      try await client.changeRights(.post, "/v1/auth/enable", Array(body.utf8))
+      let hasRoot = try await client.users().contains { $0.name == "root" }
+      let password = hasRoot ? nil : try SignIn.newPassword(of: "root", passwordFile)
+      try await client.enableAuthentication(rootPassword: password)
       if let password {
         // So that whoever closed the door is not left outside.
         var configuration = try connection.configuration()
@@ -70,7 +62,7 @@ struct AuthCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeRights(.post, "/v1/auth/disable")
+      try await connection.client().disableAuthentication()
     }
   }
 }

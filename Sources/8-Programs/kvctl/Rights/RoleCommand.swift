@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import BinaryCodec
-internal import JSONText
+internal import ClientProtocol
 internal import KeyValueClient
 
 struct RoleCommand: AsyncParsableCommand {
@@ -17,22 +17,32 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let document = try await connection.client().rightsDocument("/v1/roles")
+      let (roles, document) = try await connection.client().rolesDocument()
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(document)
-      case .simple: for role in try RightsDocument(document).roles { try printer.line(role.name) }
+      case .simple: for role in roles { try printer.line(role.name) }
       case .table:
         var table = Table([("ROLE", .left), ("MAY", .left), ("KEYS", .left)])
-        for role in try RightsDocument(document).roles {
+        for role in roles {
           if role.permissions.isEmpty { table.add([role.name, "", ""]) }
           for permission in role.permissions {
-            table.add([role.name, permission.access, permission.keys])
+            table.add([role.name, permission.access.text, Self.text(of: permission.range)])
           }
         }
         for line in table.lines { try printer.line(line) }
       }
       try printer.flush()
+    }
+
+    static func text(of range: KeyRange) -> String {
+      let start = EscapedText.string(range.start)
+      return switch range.end {
+      case .single: start
+      case _ where range == .prefix(range.start): start.isEmpty ? "all" : "\(start)…"
+      case .unbounded: "from \(start)"
+      case .before(let end): "from \(start) up to \(EscapedText.string(end))"
+      }
     }
   }
 
@@ -44,8 +54,7 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeRights(
-        .post, "/v1/roles", Array(JSONBody.text([("name", name)]).utf8))
+      try await connection.client().addRole(name)
     }
   }
 
@@ -57,7 +66,7 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeRights(.delete, RightsPath.of("roles", name))
+      try await connection.client().removeRole(name)
     }
   }
 
@@ -72,12 +81,10 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      guard ["read", "write", "readwrite"].contains(access) else {
+      guard let access = Permission.Access(text: access) else {
         throw CommandFailure("say read, write or readwrite, not '\(access)'", status: .usage)
       }
-      let body = JSONBody.text([("access", access)], keys: keys.members)
-      try await connection.client().changeRights(
-        .post, RightsPath.of("roles", name) + "/permit", Array(body.utf8))
+      try await connection.client().grantPermission(access, on: keys.range, toRole: name)
     }
   }
 
@@ -90,9 +97,7 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeRights(
-        .post, RightsPath.of("roles", name) + "/forbid",
-        Array(JSONBody.text([], keys: keys.members).utf8))
+      try await connection.client().revokePermission(on: keys.range, fromRole: name)
     }
   }
 }
@@ -110,9 +115,8 @@ struct KeysOfRole: ParsableArguments {
     }
   }
 
-  var members: [(StaticString, Bytes)] {
-    if prefix { return [("prefix", key.bytes)] }
-    if let end { return [("start", key.bytes), ("end", end.bytes)] }
-    return [("key", key.bytes)]
+  var range: KeyRange {
+    if prefix { return .prefix(key.bytes) }
+    return KeyRange(start: key.bytes, end: end.map { .before($0.bytes) } ?? .single)
   }
 }

@@ -1,5 +1,4 @@
 internal import ArgumentParser
-internal import JSONText
 internal import KeyValueClient
 
 struct UsersCommand: AsyncParsableCommand {
@@ -17,14 +16,14 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let document = try await connection.client().rightsDocument("/v1/users")
+      let (users, document) = try await connection.client().usersDocument()
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(document)
-      case .simple: for user in try RightsDocument(document).users { try printer.line(user.name) }
+      case .simple: for user in users { try printer.line(user.name) }
       case .table:
         var table = Table([("USER", .left), ("ROLES", .left), ("SIGNS IN WITH", .left)])
-        for user in try RightsDocument(document).users {
+        for user in users {
           table.add([
             user.name, user.roles.joined(separator: ", "),
             user.hasPassword ? "password" : "certificate",
@@ -50,12 +49,8 @@ struct UsersCommand: AsyncParsableCommand {
 
     func run() async throws {
       let client = try connection.client()
-      var members: [(StaticString, String)] = [("name", name)]
-      if !noPassword {
-        members.append(("password", try SignIn.newPassword(of: name, passwordFile)))
-      }
-      let body = JSONBody.text(members, roles: role)
-      try await client.changeRights(.post, "/v1/users", Array(body.utf8))
+      let password = noPassword ? nil : try SignIn.newPassword(of: name, passwordFile)
+      try await client.addUser(name, password: password, roles: role)
     }
   }
 
@@ -67,7 +62,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeRights(.delete, RightsPath.of("users", name))
+      try await connection.client().removeUser(name)
     }
   }
 
@@ -82,9 +77,7 @@ struct UsersCommand: AsyncParsableCommand {
 
     func run() async throws {
       let client = try connection.client()
-      let body = JSONBody.text([("password", try SignIn.newPassword(of: name, passwordFile))])
-      try await client.changeRights(
-        .post, RightsPath.of("users", name) + "/password", Array(body.utf8))
+      try await client.setPassword(SignIn.newPassword(of: name, passwordFile), ofUser: name)
     }
   }
 
@@ -96,9 +89,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeRights(
-        .post, RightsPath.of("users", name) + "/grant",
-        Array(JSONBody.text([("role", role)]).utf8))
+      try await connection.client().grantRole(role, toUser: name)
     }
   }
 
@@ -110,9 +101,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeRights(
-        .post, RightsPath.of("users", name) + "/revoke",
-        Array(JSONBody.text([("role", role)]).utf8))
+      try await connection.client().revokeRole(role, fromUser: name)
     }
   }
 }

@@ -1,6 +1,6 @@
 internal import ArgumentParser
-internal import JSONText
 internal import KeyValueClient
+internal import RaftTypes
 
 struct AddressAdd: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -40,24 +40,14 @@ struct AddressAdd: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    var writer = JSONWriter()
-    writer.beginObject()
-    writer.member("address", address)
-    let texts: [(StaticString, String?)] = [
-      ("name", name), ("policy", policy), ("interface", interface), ("check", check),
-      ("interval", interval), ("timeout", checkTimeout), ("hook", hook), ("failback", failback),
-      ("apart", apart),
-    ]
-    for (name, text) in texts { if let text { writer.member(name, text) } }
-    if let rise { writer.member("rise", rise) }
-    if let fall { writer.member("fall", fall) }
-    if let nodes = try NodeList.parse(nodes, option: "--nodes") {
-      writer.name("nodes")
-      writer.beginArray()
-      for node in nodes { writer.value(node) }
-      writer.endArray()
-    }
-    writer.endObject()
-    try await connection.client().changeServices(.post, "/v1/addresses", writer.bytes)
+    let nodes = try NodeList.parse(nodes, option: "--nodes") ?? []
+    var definition = ServiceAddressDefinition(
+      address, name: name, nodes: nodes.map { NodeID($0) }, interface: interface, check: check,
+      rise: rise, fall: fall, hook: hook, apart: apart)
+    definition.policy = policy
+    definition.interval = interval
+    definition.timeout = checkTimeout
+    definition.failback = failback
+    try await connection.client().defineServiceAddress(definition, ifUnknown: .sendAgain)
   }
 }

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import JSONText
+internal import ClientProtocol
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -27,12 +27,12 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let document = try await connection.client().servicesDocument()
+      let (list, document) = try await connection.client().serviceAddressesDocument()
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(document)
       case .simple, .table:
-        for line in try ServicesView(document).lines { try printer.line(line) }
+        for line in list.table.lines { try printer.line(line) }
       }
       try printer.flush()
     }
@@ -46,7 +46,8 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeServices(.delete, try ServicePath.of(address))
+      try AddressCommand.check(address)
+      try await connection.client().removeServiceAddress(address, ifUnknown: .sendAgain)
     }
   }
 
@@ -63,16 +64,23 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let path = try ServicePath.of(address) + "/move"
+      try AddressCommand.check(address)
       let client = try connection.client()
-      try await client.changeServices(.post, path, Array(#"{"to":\#(to)}"#.utf8))
-      let isThere = try await ServiceWait(client, connection.timeout).until { view in
-        view.addresses.contains { $0.address == address && $0.holder == to && !$0.isMoving }
+      try await client.moveServiceAddress(address, to: NodeID(to), ifUnknown: .sendAgain)
+      let isThere = try await ServiceWait(client, connection.timeout).until { list in
+        list.addresses.contains { $0.address == address && $0.holder?.number == to && !$0.isMoving }
       }
       guard isThere else {
         throw CommandFailure(
           "\(address) is not on node \(to) yet: `kvctl address ls` says what is in the way")
       }
+    }
+  }
+
+  /// Rejects what is obviously no address as a usage error. The server validates the rest.
+  private static func check(_ address: String) throws(CommandFailure) {
+    guard !address.isEmpty, address.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != 0x2F }) else {
+      throw CommandFailure("'\(address)' is no address", status: .usage)
     }
   }
 }
@@ -89,8 +97,8 @@ struct AddressHistoryCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let view = try ServicesView(try await connection.client().servicesDocument())
-    let found = view.addresses.filter { $0.address == name || $0.name == name }
+    let list = try await connection.client().serviceAddresses()
+    let found = list.addresses.filter { $0.address == name || $0.name == name }
     guard !found.isEmpty else {
       throw CommandFailure("no address is called \(name): see kvctl address ls", status: .negative)
     }
@@ -99,36 +107,25 @@ struct AddressHistoryCommand: AsyncParsableCommand {
       ("WHY", .left),
     ])
     for address in found {
-      var last: UInt64?
-      for hold in address.past {
+      var last: LogTime?
+      func add(_ node: NodeID, from: LogTime, until: LogTime?, _ reason: ServiceReason?) {
+        let gap = last.map { "\(from.milliseconds - min($0, from).milliseconds)" }
         table.add([
-          address.address, "\(hold.node)", LogTime(milliseconds: hold.from).utc,
-          LogTime(milliseconds: hold.until).utc,
-          last.map { "\(hold.from - min($0, hold.from))" } ?? "",
-          hold.reason,
+          address.address, "\(node.number)", from.utc, until?.utc ?? "now", gap ?? "",
+          reason?.rawValue ?? "",
         ])
-        last = hold.until
+        last = until
+      }
+      for past in address.history {
+        add(past.node, from: past.from, until: past.until, past.reason)
       }
       if let holder = address.holder, let since = address.since {
-        table.add([
-          address.address, "\(holder)", LogTime(milliseconds: since).utc, "now",
-          last.map { "\(since - min($0, since))" } ?? "", address.reason ?? "",
-        ])
+        add(holder, from: since, until: nil, address.reason)
       }
     }
     var printer = Printer()
     for line in table.lines { try printer.line(line) }
     try printer.flush()
-  }
-}
-
-/// The path of one address.
-enum ServicePath {
-  static func of(_ address: String) throws(CommandFailure) -> String {
-    guard !address.isEmpty, address.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != 0x2F }) else {
-      throw CommandFailure("'\(address)' is no address", status: .usage)
-    }
-    return "/v1/addresses/\(address)"
   }
 }
 
@@ -142,10 +139,10 @@ struct ServiceWait {
     patience = timeout.duration
   }
 
-  func until(_ isSo: (ServicesView) -> Bool) async throws -> Bool {
+  func until(_ isSo: (ServiceAddressList) -> Bool) async throws -> Bool {
     let deadline = ContinuousClock.now + patience
     while true {
-      if isSo(try ServicesView(try await client.servicesDocument())) { return true }
+      if isSo(try await client.serviceAddresses()) { return true }
       guard ContinuousClock.now < deadline else { return false }
       try await Task.sleep(for: .milliseconds(50))
     }

@@ -23,9 +23,9 @@ struct NodeCommand: AsyncParsableCommand {
       guard members.contains(where: { $0.id.number == id }) else {
         throw CommandFailure("node \(id) is no member: see kvctl member ls", status: .negative)
       }
-      try await client.changeServices(.post, "/v1/cluster/members/\(id)/drain")
-      let isEmpty = try await ServiceWait(client, connection.timeout).until { view in
-        !view.addresses.contains { $0.holder == id }
+      try await client.drainMember(NodeID(id), ifUnknown: .sendAgain)
+      let isEmpty = try await ServiceWait(client, connection.timeout).until { list in
+        !list.addresses.contains { $0.holder?.number == id }
       }
       guard isEmpty else {
         throw CommandFailure(
@@ -42,7 +42,7 @@ struct NodeCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().changeServices(.post, "/v1/cluster/members/\(id)/undrain")
+      try await connection.client().undrainMember(NodeID(id), ifUnknown: .sendAgain)
     }
   }
 }
@@ -79,7 +79,7 @@ struct EndpointsCommand: AsyncParsableCommand {
   }
 
   private func addresses(_ client: KeyValueClient) async throws -> [String] {
-    try ServicesView(try await client.servicesDocument()).addresses
+    try await client.serviceAddresses().addresses
       .filter { $0.name == name && $0.holder != nil }.map(\.address)
   }
 }
