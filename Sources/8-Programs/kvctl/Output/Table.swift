@@ -1,4 +1,6 @@
-/// Aligned columns for people.
+internal import LineOutput
+
+/// Aligned columns for people. Control characters in cells are escaped.
 struct Table {
   enum Alignment { case left, right }
 
@@ -14,7 +16,7 @@ struct Table {
   mutating func add(_ cells: [String]) {
     precondition(
       cells.count == alignments.count, "Table: \(cells.count) cells, \(alignments.count) columns")
-    rows.append(cells)
+    rows.append(cells.map { ControlCharacters.escape($0) })
   }
 
   /// The heading and the rows, without line ends. Widths count scalars: keys are printed escaped,
