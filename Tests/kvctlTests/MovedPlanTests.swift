@@ -1,4 +1,5 @@
-import KeyValueClient
+import NetworkTypes
+import NodeConfig
 import RaftTypes
 import Testing
 
@@ -14,8 +15,8 @@ struct MovedPlanTests {
     func configured(_ node: UInt64, _ peer: String) throws -> SurvivingCopy {
       var copy = S.copy(node, [0, 1])
       copy.configuration = NodeFile(
-        id: node, data: "/d", client: try #require(Endpoint("10.1.0.\(node):7379")),
-        peer: try #require(Endpoint(peer)), virtualAddress: nil)
+        id: node, data: "/d", client: try #require(HostPort("10.1.0.\(node):7379")),
+        peer: try #require(HostPort(peer)), virtualAddress: nil)
       return copy
     }
     // The membership names h1:1, h2:1 and h3:1.

@@ -2,6 +2,7 @@ import Determinism
 import Foundation
 import Logging
 import NetworkTypes
+import NodeConfig
 import RaftCore
 import RaftTypes
 import Replica

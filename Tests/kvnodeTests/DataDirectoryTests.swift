@@ -1,4 +1,5 @@
 import Glibc
+import NodeConfig
 import RaftTypes
 import Testing
 

@@ -2,6 +2,7 @@ import CProcess
 import Glibc
 import LineOutput
 import Logging
+import NodeConfig
 import RaftTypes
 import ServiceLifecycle
 import UnixSignals

@@ -1,4 +1,5 @@
 import Determinism
+import NodeConfig
 import Replica
 
 /// Where this node keeps backups, and how many.
@@ -11,7 +12,7 @@ struct BackupSettings: Hashable, Sendable {
   let command: String?
 
   /// Nil: this node makes none.
-  static func read(_ values: Values) throws(ConfigurationFault) -> BackupSettings? {
+  static func read(_ values: ConfigurationValues) throws(ConfigurationFault) -> BackupSettings? {
     let keys: [ConfigurationKey] = [.backupTo, .backupEvery, .backupKeep, .backupCommand]
     guard keys.contains(where: { values[$0] != nil }) else { return nil }
     let directory = try values.required(.backupTo)

@@ -1,5 +1,6 @@
 import Foundation
 import Glibc
+import NodeConfig
 import RaftTypes
 
 /// Where a node's data is: beside its file, unless that names another place. So a data directory

@@ -1,3 +1,6 @@
+import NetworkTypes
+import NodeConfig
+
 /// An address to listen on.
 struct Endpoint: Hashable, Sendable, CustomStringConvertible {
   let host: String
@@ -5,15 +8,20 @@ struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 
   /// Reads `host:port` or `[v6]:port`; nil for anything else.
   init?(_ text: String) {
-    guard let colon = text.lastIndex(of: ":"),
-      let port = UInt16(text[text.index(after: colon)...]), port > 0
-    else { return nil }
-    var host = text[..<colon]
-    if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
-    guard !host.isEmpty, host.utf8.count <= 253 else { return nil }
-    self.host = String(host)
-    self.port = Int(port)
+    guard let address = HostPort(setting: text) else { return nil }
+    host = address.host
+    port = Int(address.port)
   }
 
-  var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+  var description: String { HostPort(host: host, port: UInt16(port)).description }
+}
+
+extension ConfigurationValues {
+  func endpoint(_ key: ConfigurationKey) throws(ConfigurationFault) -> Endpoint {
+    let text = try required(key)
+    guard let endpoint = Endpoint(text) else {
+      throw .unusable(key, text, "host:port, such as 127.0.0.1:7381 or [::1]:7381")
+    }
+    return endpoint
+  }
 }

@@ -21,10 +21,10 @@ extension HistoryLimit {
   }
 
   static func age(_ word: String) -> TimeSpan? {
-    let units: [Character: UInt64] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
-    guard let unit = word.last.flatMap({ units[$0] }), let count = UInt64(word.dropLast()),
-      count > 0, count <= 36_500
+    let text = DurationText(word.dropFirst(word.hasPrefix("+") ? 1 : 0))
+    guard let unit = text.unit, unit != .milliseconds, let count = text.integer,
+      (1...36_500).contains(count)
     else { return nil }
-    return .seconds(count * unit)
+    return .milliseconds(count * unit.rawValue)
   }
 }

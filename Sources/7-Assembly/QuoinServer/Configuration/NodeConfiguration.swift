@@ -2,6 +2,7 @@ import Foundation
 import HTTPAPI
 import Logging
 import NIOCore
+import NodeConfig
 import RaftCore
 import RaftTypes
 import Replica
@@ -37,21 +38,17 @@ struct NodeConfiguration: Sendable {
   static func load(
     _ arguments: [String], environment: [String: String] = ProcessInfo.processInfo.environment
   ) throws(ConfigurationFault) -> NodeConfiguration {
-    let flags = try Flags(arguments)
-    let values = try Values(flags, environment: environment)
-    let isDataSaid =
-      flags.values[.nodeData] != nil || environment[ConfigurationKey.nodeData.variable] != nil
-    return try NodeConfiguration(values, in: isDataSaid ? nil : flags.file)
+    try NodeConfiguration(ConfigurationValues(Flags(arguments), environment: environment))
   }
 
-  /// - Parameter file: the one that alone may say where the data is.
-  private init(_ values: Values, in file: String?) throws(ConfigurationFault) {
+  init(_ values: ConfigurationValues) throws(ConfigurationFault) {
     let number = try values.required(.nodeID)
     guard let id = UInt64(number), id > 0 else {
       throw .unusable(.nodeID, number, "a whole number from 1, unique in the cluster")
     }
     self.id = NodeID(id)
-    data = try DataDirectory.path(of: self.id, named: values[.nodeData], in: file)
+    data = try DataDirectory.path(
+      of: self.id, named: values[.nodeData], in: values.fileLocatingData)
     client = try values.endpoint(.listenClient)
     peer = try values.endpoint(.listenPeer)
     names = try Self.names(values, beside: client)
@@ -82,7 +79,9 @@ struct NodeConfiguration: Sendable {
     }
   }
 
-  private static func history(_ values: Values) throws(ConfigurationFault) -> HistoryLimit {
+  private static func history(_ values: ConfigurationValues) throws(ConfigurationFault)
+    -> HistoryLimit
+  {
     guard let words = values.list(.historyKeep) else { return HistoryLimit() }
     guard let limit = HistoryLimit(words: words) else {
       throw .unusable(.historyKeep, words.joined(separator: ", "), HistoryLimit.expected)
@@ -99,7 +98,7 @@ struct NodeConfiguration: Sendable {
   }
 
   private static func names(
-    _ values: Values, beside client: Endpoint
+    _ values: ConfigurationValues, beside client: Endpoint
   ) throws(ConfigurationFault) -> HostNames {
     let names = values.list(.httpNames)
     for name in names ?? [] where name.isEmpty || name.contains(where: { ":/ ".contains($0) }) {
@@ -108,7 +107,7 @@ struct NodeConfiguration: Sendable {
     return HostNames((names ?? []) + [client.host], holdOnNetworks: names != nil)
   }
 
-  private static func leaseReads(_ values: Values) throws(ConfigurationFault) -> Bool {
+  private static func leaseReads(_ values: ConfigurationValues) throws(ConfigurationFault) -> Bool {
     let word = values[.readsLease] ?? "off"
     switch word {
     case "on": return true
@@ -117,7 +116,8 @@ struct NodeConfiguration: Sendable {
     }
   }
 
-  private static func profile(_ values: Values) throws(ConfigurationFault) -> Settings {
+  private static func profile(_ values: ConfigurationValues) throws(ConfigurationFault) -> Settings
+  {
     let name = values[.profile] ?? "lan"
     switch name {
     case "lan": return .lan

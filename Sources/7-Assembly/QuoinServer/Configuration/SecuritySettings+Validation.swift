@@ -1,4 +1,5 @@
 import Certificates
+import NodeConfig
 
 // A security setting takes effect or stops the start. Whether it can take effect depends on the
 // TLS modes, which come from the data directory unless the configuration sets them.

@@ -1,4 +1,5 @@
 import Certificates
+import NodeConfig
 
 /// Which connections are encrypted, and with what.
 struct SecuritySettings: Hashable, Sendable {
@@ -9,7 +10,7 @@ struct SecuritySettings: Hashable, Sendable {
 
   /// - Parameter hosts: names and addresses under which the node is reached.
   init(
-    _ values: Values, node: UInt64, data: String, hosts: [String]
+    _ values: ConfigurationValues, node: UInt64, data: String, hosts: [String]
   ) throws(ConfigurationFault) {
     clients = try Self.word(values, .tlsClients)
     members = try Self.word(values, .tlsMembers)
@@ -30,7 +31,7 @@ struct SecuritySettings: Hashable, Sendable {
   }
 
   private static func word<Word: RawRepresentable & CaseIterable>(
-    _ values: Values, _ key: ConfigurationKey
+    _ values: ConfigurationValues, _ key: ConfigurationKey
   ) throws(ConfigurationFault) -> Word? where Word.RawValue == String {
     guard let text = values[key] else { return nil }
     guard let word = Word(rawValue: text) else {

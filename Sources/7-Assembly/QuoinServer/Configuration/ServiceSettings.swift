@@ -1,4 +1,5 @@
 import NetworkTypes
+import NodeConfig
 
 /// What service addresses may do on this host. The table of addresses comes over the network; what
 /// could hurt the host is said here.
@@ -9,7 +10,7 @@ struct ServiceSettings: Hashable, Sendable {
   let programs: String?
   let guardSocket: String
 
-  init(_ values: Values) throws(ConfigurationFault) {
+  init(_ values: ConfigurationValues) throws(ConfigurationFault) {
     var networks: [IPNetwork] = []
     for word in values.list(.addressesNetworks) ?? [] {
       guard let network = IPNetwork(word) else {

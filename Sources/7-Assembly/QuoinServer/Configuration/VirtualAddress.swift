@@ -1,5 +1,6 @@
 import GuardProtocol
 import NetworkTypes
+import NodeConfig
 
 /// How this node may come to hold the cluster's address.
 enum VirtualAddress: Hashable, Sendable {
@@ -47,7 +48,7 @@ enum VirtualAddress: Hashable, Sendable {
 
   /// - Parameter client: where the node's own clients are answered; its port is the address' too
   ///   unless one is configured.
-  init(_ values: Values, beside client: Endpoint) throws(ConfigurationFault) {
+  init(_ values: ConfigurationValues, beside client: Endpoint) throws(ConfigurationFault) {
     guard let list = values.list(.vipAddress) else {
       self = .none
       return
@@ -84,7 +85,8 @@ enum VirtualAddress: Hashable, Sendable {
   /// sun_path of unix(7), with its terminator.
   private static let socketPathBytes = 108
 
-  private static func interface(_ values: Values) throws(ConfigurationFault) -> String {
+  private static func interface(_ values: ConfigurationValues) throws(ConfigurationFault) -> String
+  {
     let name = try values.required(.vipInterface)
     guard GuardHello.Place.isInterfaceName(name) else {
       throw .unusable(.vipInterface, name, "the name of an interface, as ip link shows it")
@@ -93,7 +95,7 @@ enum VirtualAddress: Hashable, Sendable {
   }
 
   private static func plan(
-    _ list: [String], _ values: Values, beside client: Endpoint
+    _ list: [String], _ values: ConfigurationValues, beside client: Endpoint
   ) throws(ConfigurationFault) -> Plan {
     var addresses: [IPAddress] = []
     for word in list {

@@ -1,4 +1,6 @@
 internal import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
 
 /// Whether the addresses of a cluster on this machine are its own: another one that runs there
 /// would answer in its place, and get its writes.
@@ -24,15 +26,15 @@ enum AddressCheck {
       places, "stop it first: \(cluster.directory) belongs at that address; nothing was started")
   }
 
-  private static func virtualAddress(of files: [NodeFile]) -> [Endpoint] {
+  private static func virtualAddress(of files: [NodeFile]) -> [HostPort] {
     files.first?.virtualAddress.map { [$0] } ?? []
   }
 
   private static func refuse(
-    _ places: [Endpoint], _ advice: String
+    _ places: [HostPort], _ advice: String
   ) async throws(CommandFailure) {
     for place in places {
-      guard let owner = await PortOwner.obstacle(at: place) else { continue }
+      guard let owner = await PortOwner.obstacle(at: Endpoint(place)) else { continue }
       throw CommandFailure("\(place) is taken by \(owner): \(advice)")
     }
   }

@@ -1,6 +1,7 @@
 internal import Certificates
 internal import FoundationEssentials
-internal import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
 
 extension Authority {
   /// That of a new cluster.

@@ -1,4 +1,5 @@
 internal import Glibc
+internal import NodeConfig
 internal import PosixStorage
 internal import RaftTypes
 internal import WriteAheadLog

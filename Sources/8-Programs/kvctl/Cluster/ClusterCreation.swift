@@ -2,7 +2,8 @@ internal import Certificates
 internal import EntryFormat
 internal import FoundationEssentials
 internal import Glibc
-internal import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
 internal import PosixStorage
 internal import RaftTypes
 internal import SystemPackage

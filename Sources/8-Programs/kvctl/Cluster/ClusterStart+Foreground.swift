@@ -1,4 +1,5 @@
 internal import ChildProcesses
+internal import NodeConfig
 
 extension ClusterStart {
   /// Until Ctrl-C, which stops what was started here.

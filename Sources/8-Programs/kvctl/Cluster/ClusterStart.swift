@@ -2,6 +2,7 @@ internal import ChildProcesses
 internal import ClientProtocol
 internal import Glibc
 internal import KeyValueClient
+internal import NodeConfig
 internal import RaftTypes
 
 /// Starts kvnodes of a local cluster and waits until they serve: they themselves, not another
@@ -61,14 +62,14 @@ struct ClusterStart {
 
   /// Until `node`, on an empty disk, answers for itself.
   func waitUntilWaiting(_ node: LocalCluster.Node) async throws(CommandFailure) {
-    let place = node.file.client
+    let place = Endpoint(node.file.client)
     try await wait(for: "node \(node.file.id) to answer at \(place)", at: place) { _ in true }
   }
 
   /// Until `node` says itself that it follows or leads, or has found no leader for a while.
   /// - Returns: whether there is one. There cannot be while too few of the others run.
   func waitUntilJoined(_ node: LocalCluster.Node) async throws(CommandFailure) -> Bool {
-    let place = node.file.client
+    let place = Endpoint(node.file.client)
     var hasLeader = false
     var end: ContinuousClock.Instant?
     try await wait(for: "node \(node.file.id) to join at \(place)", at: place) { client in

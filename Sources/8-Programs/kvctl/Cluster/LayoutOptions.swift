@@ -1,5 +1,7 @@
 internal import ArgumentParser
 internal import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
 
 /// How a new cluster is laid out.
 struct LayoutOptions: ParsableArguments {
@@ -56,9 +58,9 @@ struct LayoutOptions: ParsableArguments {
     return (1...UInt16(nodes ?? 3)).map { number in
       NodeFile(
         id: UInt64(number),
-        client: Endpoint(host: host, port: (clientBase ?? Self.clientBase) + number - 1),
-        peer: Endpoint(host: host, port: (peerBase ?? Self.peerBase) + number - 1),
-        virtualAddress: vip == "none" ? nil : Endpoint(vip))
+        client: HostPort(host: host, port: (clientBase ?? Self.clientBase) + number - 1),
+        peer: HostPort(host: host, port: (peerBase ?? Self.peerBase) + number - 1),
+        virtualAddress: vip == "none" ? nil : Endpoint(vip)?.hostPort)
     }
   }
 
@@ -71,7 +73,7 @@ struct LayoutOptions: ParsableArguments {
       ("--client-base", clientBase.map { $0 &+ before != first.client.port } ?? false),
       ("--peer-base", peerBase.map { $0 &+ before != first.peer.port } ?? false),
       ("--host", host.map { $0 != first.client.host } ?? false),
-      ("--vip", vip.map { ($0 == "none" ? nil : Endpoint($0)) != first.virtualAddress } ?? false),
+      ("--vip", vip.map { Endpoint($0)?.hostPort != first.virtualAddress } ?? false),
     ]
     guard let option = isOther.first(where: \.is)?.option else { return }
     throw CommandFailure(

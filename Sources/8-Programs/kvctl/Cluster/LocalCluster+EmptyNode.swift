@@ -1,6 +1,7 @@
 internal import Certificates
 internal import Glibc
-internal import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
 
 extension LocalCluster {
   /// Makes a directory without data for node `id`: a new one's, or that of a member whose disk was
@@ -45,13 +46,13 @@ extension LocalCluster {
   /// Nil when the files are none, or are not laid out as `cluster init` does.
   static func file(_ id: UInt64, like files: [NodeFile]) -> NodeFile? {
     guard (1...UInt64(Limits.localNodes)).contains(id), let first = files.first else { return nil }
-    func place(_ own: (NodeFile) -> Endpoint) -> Endpoint? {
+    func place(_ own: (NodeFile) -> HostPort) -> HostPort? {
       let base = Int(own(first).port) - Int(clamping: first.id)
       let isEven = files.allSatisfy {
         Int(own($0).port) - Int(clamping: $0.id) == base && own($0).host == own(first).host
       }
       guard isEven, let port = UInt16(exactly: base + Int(id)), port > 0 else { return nil }
-      return Endpoint(host: own(first).host, port: port)
+      return HostPort(host: own(first).host, port: port)
     }
     guard let client = place(\.client), let peer = place(\.peer) else { return nil }
     return NodeFile(

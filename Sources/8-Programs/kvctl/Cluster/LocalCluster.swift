@@ -1,5 +1,6 @@
 internal import Glibc
-internal import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
 internal import PosixStorage
 internal import SystemPackage
 internal import WriteAheadLog
@@ -47,7 +48,7 @@ struct LocalCluster {
   }
 
   /// The virtual address and then the nodes: what a client of this cluster connects to.
-  var endpoints: [Endpoint] {
+  var addresses: [HostPort] {
     (nodes.first?.file.virtualAddress.map { [$0] } ?? []) + nodes.map(\.file.client)
   }
 
@@ -114,12 +115,14 @@ struct LocalCluster {
   static func nodeFile(_ directory: String) throws(CommandFailure) -> NodeFile? {
     let path = directory + "/" + NodeFile.name
     guard access(path, F_OK) == 0 else { return nil }
-    var input = try TextInput(path)
-    let text = String(decoding: try input.readAll(limit: 64 << 10), as: UTF8.self)
-    guard let file = NodeFile(text: text) else {
+    guard let file = NodeFile(try configuration(at: path)) else {
       throw CommandFailure(
         "\(path) lacks node.id, listen.client or listen.peer: write it as cluster init does")
     }
     return file
+  }
+
+  static func configuration(at path: String) throws(CommandFailure) -> ConfigurationFile {
+    do { return try ConfigurationFile(path: path) } catch { throw CommandFailure("\(error)") }
   }
 }

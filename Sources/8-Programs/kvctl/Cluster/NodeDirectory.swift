@@ -1,4 +1,5 @@
 internal import Certificates
+internal import NodeConfig
 
 /// What the names in a node's directory mean.
 enum NodeDirectory {

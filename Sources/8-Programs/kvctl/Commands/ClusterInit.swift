@@ -2,6 +2,8 @@ internal import ArgumentParser
 internal import Certificates
 internal import FoundationEssentials
 internal import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
 
 struct ClusterInit: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -73,8 +75,8 @@ extension NodeFile {
   /// A node that has a machine to itself.
   init(_ id: UInt64, on host: String, clientPort: UInt16 = 7379, peerPort: UInt16 = 7380) {
     self.init(
-      id: id, client: Endpoint(host: host, port: clientPort),
-      peer: Endpoint(host: host, port: peerPort), virtualAddress: nil)
+      id: id, client: HostPort(host: host, port: clientPort),
+      peer: HostPort(host: host, port: peerPort), virtualAddress: nil)
   }
 }
 

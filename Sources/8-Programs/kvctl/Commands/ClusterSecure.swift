@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import Certificates
 internal import FoundationEssentials
 internal import KeyValueClient
+internal import NodeConfig
 internal import RaftTypes
 
 struct ClusterSecure: AsyncParsableCommand {

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import CProcess
 internal import Certificates
 internal import KeyValueClient
+internal import NodeConfig
 internal import RaftTypes
 
 struct MemberJoin: AsyncParsableCommand {

@@ -5,6 +5,7 @@ internal import Glibc
 internal import KeyValueClient
 internal import LinuxNetwork
 internal import NetworkTypes
+internal import NodeConfig
 internal import RaftTypes
 
 /// From an installed package to a node that serves.
@@ -117,7 +118,7 @@ struct SetupCommand: AsyncParsableCommand {
   }
 
   private func admit(_ file: NodeFile, _ connection: ConnectionOptions) async throws {
-    try await waitForAnswer(at: file.client)
+    try await waitForAnswer(at: Endpoint(file.client))
     try await Admission(
       node: NodeID(file.id),
       addresses: MemberAddresses.parse(["--peer", "\(file.peer)", "--client", "\(file.client)"]),
@@ -125,12 +126,12 @@ struct SetupCommand: AsyncParsableCommand {
     ).run(connection, WaitingOptions.parse([]), .simple)
   }
 
-  private var client: Endpoint { Endpoint(host: host, port: clientPort) }
+  private var client: HostPort { HostPort(host: host, port: clientPort) }
 
   private func file(_ id: UInt64, in directory: String) -> NodeFile {
     NodeFile(
       id: id, data: "\(directory)/n\(id)", client: client,
-      peer: Endpoint(host: host, port: peerPort), virtualAddress: nil)
+      peer: HostPort(host: host, port: peerPort), virtualAddress: nil)
   }
 
   private func revised(_ file: NodeFile) throws(CommandFailure) -> String {
@@ -138,18 +139,22 @@ struct SetupCommand: AsyncParsableCommand {
       throw CommandFailure(
         "there is no \(config): install the package, or copy its node.yaml there", status: .usage)
     }
-    var input = try TextInput(config)
-    let text = String(decoding: try input.readAll(limit: 64 << 10), as: UTF8.self)
-    guard let revised = file.revised(text) else {
+    guard let revised = file.applied(to: try LocalCluster.configuration(at: config)) else {
       throw CommandFailure(
         "\(config) needs a line each for node.id, node.data, listen.client and listen.peer: add "
           + "what is missing, with any value; nothing was changed", status: .usage)
     }
-    return revised + (try addressSection(beside: revised))
+    let text = revised.text + (try addressSection(beside: revised))
+    guard (try? ConfigurationFile(text: text)) != nil else {
+      throw CommandFailure(
+        "cannot append a vip section to \(config): add it yourself and leave --vip out; nothing "
+          + "was changed", status: .usage)
+    }
+    return text
   }
 
   /// What `--vip` adds to a configuration.
-  private func addressSection(beside text: String) throws(CommandFailure) -> String {
+  private func addressSection(beside file: ConfigurationFile) throws(CommandFailure) -> String {
     guard let vip else { return "" }
     guard let address = IPAddress(vip), address != IPAddress(host),
       let interface = HostInterface.reaching(address)
@@ -166,8 +171,8 @@ struct SetupCommand: AsyncParsableCommand {
         interface: "\(interface)"
 
       """
-    if text.hasSuffix(section) { return "" }
-    guard !text.split(whereSeparator: \.isNewline).contains(where: { $0.hasPrefix("vip:") }) else {
+    if file.text.hasSuffix(section) { return "" }
+    guard !file.hasSection("vip") else {
       throw CommandFailure(
         "\(config) has a section vip already: leave --vip out; nothing was changed", status: .usage)
     }

@@ -1,6 +1,7 @@
 internal import Certificates
 internal import FoundationEssentials
 internal import KeyValueClient
+internal import NodeConfig
 internal import PosixStorage
 
 /// A token, turned into what it stands for.

@@ -1,5 +1,6 @@
 internal import Certificates
 internal import KeyValueClient
+internal import NodeConfig
 internal import PosixStorage
 internal import RaftTypes
 internal import WriteAheadLog
@@ -23,7 +24,8 @@ struct LocalNode {
       guard let identity = try? LogContents.identity(files) else { return nil }
       let id = identity.node.number
       return LocalNode(
-        id: id, data: place, client: known.first { $0.file.id == id }?.file.client)
+        id: id, data: place,
+        client: known.first { $0.file.id == id }.map { Endpoint($0.file.client) })
     }
   }
 

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
+internal import Determinism
 internal import KeyValueClient
 internal import NetworkTypes
 
@@ -88,18 +89,9 @@ struct TimeText: ExpressibleByArgument, CustomStringConvertible, Sendable {
   init(_ duration: Duration) { self.duration = duration }
 
   init?(argument: String) {
-    let units: [(String, Int64)] = [
-      ("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000),
-    ]
-    for (suffix, milliseconds) in units where argument.hasSuffix(suffix) {
-      guard let number = Double(argument.dropLast(suffix.count)), number > 0, number < 1e6 else {
-        continue
-      }
-      duration = .microseconds(Int64(number * 1000) * milliseconds)
-      return
-    }
-    guard let seconds = Double(argument), seconds > 0, seconds < 1e6 else { return nil }
-    duration = .milliseconds(Int64(seconds * 1000))
+    let text = DurationText(argument)
+    guard let number = text.real, number > 0, number < 1e6 else { return nil }
+    duration = .microseconds(Int64(number * 1000) * Int64((text.unit ?? .seconds).rawValue))
   }
 
   var description: String {
@@ -113,8 +105,7 @@ struct WaitText: ExpressibleByArgument, Sendable {
   let duration: Duration
 
   init?(argument: String) {
-    let units = ["", "ms", "s", "m", "h", "d"]
-    if units.contains(where: { "0\($0)" == argument }) {
+    if DurationText(argument).number.elementsEqual("0".utf8) {
       duration = .zero
     } else {
       guard let time = TimeText(argument: argument) else { return nil }

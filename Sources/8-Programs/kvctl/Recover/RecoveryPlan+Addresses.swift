@@ -1,6 +1,7 @@
 internal import Determinism
 internal import KeyValueClient
 internal import NetworkTypes
+internal import NodeConfig
 internal import RaftTypes
 
 // Disks can be whole and find nobody: their machines have other addresses than the membership says.
@@ -16,7 +17,7 @@ extension RecoveryPlan {
   }
 
   /// A wildcard listens everywhere, and a name may be either address.
-  private static func isElsewhere(_ endpoint: Endpoint, than address: String) -> Bool {
+  private static func isElsewhere(_ endpoint: HostPort, than address: String) -> Bool {
     guard let known = Endpoint(address) else { return true }
     let (here, there) = (IPAddress(endpoint.host), IPAddress(known.host))
     guard endpoint.port == known.port else { return true }

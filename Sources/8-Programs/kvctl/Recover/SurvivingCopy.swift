@@ -1,3 +1,4 @@
+internal import NodeConfig
 internal import PosixStorage
 internal import RaftTypes
 internal import WriteAheadLog

@@ -1,5 +1,7 @@
 internal import KeyValueClient
 internal import KeyValueStore
+internal import NetworkTypes
+internal import NodeConfig
 internal import PosixStorage
 internal import RaftTypes
 internal import WriteAheadLog
@@ -51,7 +53,8 @@ struct Restoration {
     let absolute = try LocalCluster.absolute(directory)
     let nodes = list.members.map { member in
       NodeFile(
-        id: member.id, client: member.client, peer: member.peer, virtualAddress: virtualAddress)
+        id: member.id, client: member.client.hostPort, peer: member.peer.hostPort,
+        virtualAddress: virtualAddress?.hostPort)
     }
     try ClusterCreation.finishInterrupted(absolute)
     try ClusterCreation(directory: absolute, nodes: nodes).run(

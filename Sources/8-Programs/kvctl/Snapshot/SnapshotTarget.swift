@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import CoreFoundation
 internal import Glibc
 internal import KeyValueStore
 internal import PosixStorage

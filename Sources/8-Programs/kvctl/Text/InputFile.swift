@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import CoreFoundation
 internal import Glibc
 internal import SystemPackage
 

@@ -1,11 +1,11 @@
-/// The command line. An unknown, repeated or empty flag is an error.
-struct Flags {
+/// kvnode's command line. An unknown, repeated or empty flag is an error.
+package struct Flags {
   /// The configuration file, if one is named.
-  private(set) var file: String?
+  package private(set) var file: String?
   /// Several values only where the key is a list.
-  private(set) var values: [ConfigurationKey: [String]] = [:]
+  package private(set) var values: [ConfigurationKey: [String]] = [:]
 
-  init(_ arguments: [String]) throws(ConfigurationFault) {
+  package init(_ arguments: [String]) throws(ConfigurationFault) {
     var rest = arguments.dropFirst()
     while let word = rest.popFirst() {
       let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
