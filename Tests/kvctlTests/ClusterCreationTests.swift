@@ -10,6 +10,7 @@ import TestTraits
 import Testing
 import WriteAheadLog
 
+@testable import ClusterBootstrap
 @testable import kvctl
 
 /// A directory that is removed when the test is over.
@@ -255,7 +256,7 @@ struct MovedClusterTests {
     #expect(rename(first, second) == 0)
     #expect(
       try LocalCluster(directory: second).nodes.map(\.data) == (1...3).map { "\(second)/n\($0)" })
-    #expect(try LocalCluster.places(second) == (1...3).map { "\(second)/n\($0)" })
+    #expect(try LocalCluster.dataDirectories(second) == (1...3).map { "\(second)/n\($0)" })
   }
 
   @Test(
@@ -288,6 +289,6 @@ struct MovedClusterTests {
     let text = String(decoding: try InputFile(path).readAll(limit: 10_000), as: UTF8.self)
     try ClusterCreation.write(text.replacing("\(directory)/n2", with: place), to: path)
     #expect(try LocalCluster(directory: directory).nodes[1].data == place)
-    #expect(try LocalCluster.places(directory).contains(place))
+    #expect(try LocalCluster.dataDirectories(directory).contains(place))
   }
 }

@@ -34,8 +34,6 @@ enum Limits {
   static let symbolicLinks = 40
   /// Bytes of a snapshot that are copied to a stream at a time.
   static let copiedBytes = 1 << 20
-  /// Nodes of a local cluster: more processes than that help nobody on one machine.
-  static let localNodes = 9
   /// Bytes of a value that a command is told through its environment; Linux takes 128 KiB with the
   /// name. Longer ones it reads from its standard input.
   static let variableBytes = 120 << 10

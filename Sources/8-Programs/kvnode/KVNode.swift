@@ -1,9 +1,10 @@
 import CProcess
+import FoundationEssentials
 import Glibc
 import LineOutput
 import Logging
 import NodeConfig
-import RaftTypes
+import QuoinServer
 import ServiceLifecycle
 import UnixSignals
 
@@ -27,14 +28,20 @@ enum KVNode {
     if CommandLine.arguments.dropFirst() == ["--version"] {
       return print("kvnode " + String(cString: process_version()))
     }
-    let configuration: NodeConfiguration
+    var configuration: NodeConfiguration
     do throws(ConfigurationFault) {
-      configuration = try NodeConfiguration.load(CommandLine.arguments)
+      configuration = try NodeConfiguration.load(
+        CommandLine.arguments, environment: ProcessInfo.processInfo.environment)
     } catch {
       end(2, "kvnode: \(error)")
     }
+    configuration.processMetrics = Heap.write
     do {
-      try ProcessUser.settle(configuration)
+      try ProcessUser.settle(configuration) { warning in
+        // Unbuffered, because the process is about to be replaced.
+        let line = Array("kvnode: \(warning)\n".utf8)
+        _ = write(STDERR_FILENO, line, line.count)
+      }
       OpenFiles.raiseLimit()
       try await run(configuration)
     } catch {
@@ -54,10 +61,8 @@ enum KVNode {
 
   private static func run(_ configuration: NodeConfiguration) async throws {
     LoggingSystem.bootstrap { StreamLogHandler(label: $0, stream: lines) }
-    var log = Logger(label: "node \(configuration.id.number)")
-    log.logLevel = configuration.logLevel
     let services = ServiceGroup(
-      services: [NodeService(configuration: configuration, log: log)],
+      services: [ServerService(configuration: configuration)],
       gracefulShutdownSignals: [.sigterm, .sigint],
       logger: Logger(label: "kvnode") { label in
         var quiet = StreamLogHandler(label: label, stream: lines)

@@ -1,16 +1,13 @@
-import Foundation
-import HTTPAPI
+package import HTTPAPI
 import Logging
 import NIOCore
-import NodeConfig
+package import NodeConfig
 import RaftCore
 import RaftTypes
 import Replica
 
-/// What a node is told by its flags, its environment and its file; a flag wins over the
-/// environment, the environment over the file. Every value is checked here, before anything is
-/// opened.
-struct NodeConfiguration: Sendable {
+/// A node's validated configuration. Every value is checked here, before anything is opened.
+package struct NodeConfiguration: Sendable {
   let id: NodeID
   /// The data directory.
   let data: String
@@ -31,12 +28,14 @@ struct NodeConfiguration: Sendable {
   let logLevel: Logger.Level
   /// Where it is noted who changed what; nil: nowhere.
   let auditFile: String?
+  /// Adds metrics that only the owner of the process can provide, such as those of its heap.
+  package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
 
-  /// Reads and checks everything.
+  /// Reads kvnode's flags, environment and file.
   ///
-  /// - Parameter arguments: the command line, the program's name first.
-  static func load(
-    _ arguments: [String], environment: [String: String] = ProcessInfo.processInfo.environment
+  /// - Parameter arguments: the command line, starting with the name of the binary.
+  package static func load(
+    _ arguments: [String], environment: [String: String]
   ) throws(ConfigurationFault) -> NodeConfiguration {
     try NodeConfiguration(ConfigurationValues(Flags(arguments), environment: environment))
   }

@@ -3,6 +3,7 @@ import Determinism
 import Glibc
 import KeyValueStore
 import Logging
+import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import NodeRuntime
@@ -10,38 +11,147 @@ import PeerSockets
 import PosixStorage
 import RaftTypes
 import Replica
-import ServiceLifecycle
 import WriteAheadLog
 
-/// The life of a node's process: take the directory, recover, serve, hand over, stop.
-struct NodeService: Service {
-  let configuration: NodeConfiguration
-  let log: Logger
+/// Runs a node on its data directory: lock, recover, serve, hand over, release.
+///
+/// The node is rebuilt when an empty disk joins a cluster, or a disk turns out to be an old copy.
+final class NodeService: Sendable {
+  private struct State {
+    var lock: DirectoryLock?
+    /// The node that is serving, and how it will end.
+    var current: (node: NIOLoopBound<any RunningNode>, ending: EventLoopFuture<NodeEnding>)?
+    var isStopRequested = false
+  }
 
-  func run() async throws {
-    let files = PosixFileSystem(root: configuration.data)
-    try StartFault.naming("the data directory \(configuration.data)") { try files.makeRoot() }
-    let lock = try DirectoryLock(directory: configuration.data, birth: process_birth_of)
-    defer { withExtendedLifetime(lock) {} }
-    if lock.isCopied { warnOfCopy() }
-    if let file = configuration.auditFile { try AuditLog.check(file) }
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let loop = group.next()
-    let security = try await loop.submit { [configuration, log] in
-      let security = try StartFault.naming("TLS") {
-        try NodeSecurity(configuration.security, on: loop, log: log)
-      }
-      security.warn(configuration)
-      security.start()
-      return NIOLoopBound(security, eventLoop: loop)
-    }.get()
+  let loop: any EventLoop
+  private let configuration: NodeConfiguration
+  private let log: Logger
+  private let files: PosixFileSystem
+  private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+  private let workers = WorkerGroup()
+  /// The process exits with the node, so threads are not waited for: the exit ends them sooner.
+  private let ownsProcess: Bool
+  private let state = NIOLockedValueBox(State())
+
+  init(_ configuration: NodeConfiguration, log: Logger, ownsProcess: Bool) {
+    self.configuration = configuration
+    self.log = log
+    self.ownsProcess = ownsProcess
+    files = PosixFileSystem(root: configuration.data)
+    loop = group.next()
+  }
+
+  /// Returns once the node listens. The task ends when it has stopped and released everything.
+  func start() async throws -> Task<Void, any Error> {
+    let security: NIOLoopBound<NodeSecurity>
     do {
-      while try prepare(files, after: try await serve(files, security, on: loop)) {}
+      try await Self.blocking { try self.lockDirectory() }
+      security = try await loop.submit { try self.startOnLoop() }.get()
+      try await launch(security)
     } catch {
-      try await group.shutdownGracefully()
+      try? await release()
       throw error
     }
+    return Task {
+      do {
+        while true {
+          let ending = try await waitForEnding()
+          guard try await Self.blocking({ try self.prepare(after: ending) }) else { break }
+          try await launch(security)
+        }
+      } catch {
+        try? await release()
+        throw error
+      }
+      try await release()
+    }
+  }
+
+  /// Begins a clean stop.
+  func requestStop() {
+    state.withLockedValue { state in
+      guard !state.isStopRequested else { return }
+      state.isStopRequested = true
+      if let node = state.current?.node { loop.execute { node.value.stop() } }
+    }
+  }
+
+  private func lockDirectory() throws {
+    try StartFault.naming("the data directory \(configuration.data)") { try files.makeRoot() }
+    let lock = try DirectoryLock(directory: configuration.data, birth: process_birth_of)
+    state.withLockedValue { $0.lock = lock }
+    if lock.isCopied { warnOfCopy() }
+    if let file = configuration.auditFile { try AuditLog.check(file) }
+  }
+
+  private func startOnLoop() throws -> NIOLoopBound<NodeSecurity> {
+    // This thread writes to all sockets. A peer that hangs up must not kill the process, whatever
+    // handler that has for SIGPIPE.
+    var signals = sigset_t()
+    sigemptyset(&signals)
+    sigaddset(&signals, SIGPIPE)
+    pthread_sigmask(SIG_BLOCK, &signals, nil)
+    let security = try StartFault.naming("TLS") {
+      try NodeSecurity(configuration.security, on: loop, log: log)
+    }
+    security.warn(configuration)
+    security.start()
+    return NIOLoopBound(security, eventLoop: loop)
+  }
+
+  /// Builds the node from its directory and binds its addresses.
+  private func launch(_ security: NIOLoopBound<NodeSecurity>) async throws {
+    let ended = loop.makePromise(of: NodeEnding.self)
+    var built: NIOLoopBound<any RunningNode>?
+    do {
+      let node = try await build(security, ended: ended)
+      built = node
+      try await loop.flatSubmit { node.value.listen() }.get()
+      state.withLockedValue { state in
+        state.current = (node, ended.futureResult)
+        if state.isStopRequested { loop.execute { node.value.stop() } }
+      }
+    } catch {
+      ended.succeed(.stopped)
+      if let built, !ownsProcess { try? await close(built) }
+      throw error
+    }
+  }
+
+  private func waitForEnding() async throws -> NodeEnding {
+    guard let (node, ending) = state.withLockedValue({ $0.current }) else { return .stopped }
+    let result = await withCheckedContinuation { waiter in
+      ending.whenComplete { waiter.resume(returning: $0) }
+    }
+    let isStopping = state.withLockedValue { state in
+      state.current = nil
+      return state.isStopRequested
+    }
+    switch result {
+    case .success: try await close(node)
+    // Closing a node that is stopping writes a snapshot, which a failed log may not reach.
+    case .failure: if !ownsProcess, !isStopping { try? await close(node) }
+    }
+    return try result.get()
+  }
+
+  private func close(_ node: NIOLoopBound<any RunningNode>) async throws {
+    try await loop.flatSubmit { node.value.close() }.get()
+  }
+
+  /// The workers go first, because they post to the loop and write to the directory.
+  private func release() async throws {
+    if !ownsProcess { await workers.stop() }
+    defer { state.withLockedValue { $0.lock = nil } }
     try await group.shutdownGracefully()
+  }
+
+  /// Runs disk I/O outside the threads that all tasks of the process share.
+  private static func blocking<Result: Sendable>(
+    _ body: @escaping @Sendable () throws -> Result
+  ) async throws -> Result {
+    try await NIOThreadPool.singleton.runIfActive(body)
   }
 
   // Only a leader that was there can tell how much a copy lacks (decision 20).
@@ -55,8 +165,8 @@ struct NodeService: Service {
       """)
   }
 
-  /// Makes the directory ready for the node's next life in this process; false when it has ended.
-  private func prepare(_ files: PosixFileSystem, after ending: NodeEnding) throws -> Bool {
+  /// Prepares the directory for rebuilding the node; false if the node has stopped.
+  private func prepare(after ending: NodeEnding) throws -> Bool {
     try StartFault.naming("the data directory \(configuration.data)") {
       switch ending {
       case .stopped: return false
@@ -70,38 +180,29 @@ struct NodeService: Service {
     }
   }
 
-  private func serve(
-    _ files: PosixFileSystem, _ security: NIOLoopBound<NodeSecurity>, on loop: any EventLoop
-  ) async throws -> NodeEnding {
-    let ended = loop.makePromise(of: NodeEnding.self)
-    let node = try await opened(files, security, on: loop, ended: ended)
-    do {
-      try await loop.flatSubmit { node.value.listen() }.get()
-    } catch {
-      ended.succeed(.stopped)
-      throw error
-    }
-    ServiceManager.serving(on: loop)
-    let ending = try await withGracefulShutdownHandler {
-      try await ended.futureResult.get()
-    } onGracefulShutdown: {
-      ServiceManager.stopping()
-      loop.execute { node.value.stop() }
-    }
-    try await loop.flatSubmit { node.value.close() }.get()
-    return ending
+  /// A function of its own, so that the recovered state is freed when it returns. Otherwise all
+  /// that it shares with the current state would stay in memory, whatever is compacted.
+  private func build(
+    _ security: NIOLoopBound<NodeSecurity>, ended: EventLoopPromise<NodeEnding>
+  ) async throws -> NIOLoopBound<any RunningNode> {
+    let disk = try await Self.blocking { try self.recover() }
+    return try await loop.submit { [configuration, loop, log, workers] in
+      let node = try workers.collect { () -> any RunningNode in
+        guard let disk else {
+          return WaitingNode(
+            configuration, as: DiskIncarnation(.random(in: .min ... .max)), on: loop, ended: ended,
+            security: security.value, log: log)
+        }
+        return try Node(
+          configuration, disk, on: loop, ended: ended, security: security.value, log: log)
+      }
+      return NIOLoopBound(node, eventLoop: loop)
+    }.get()
   }
 
-  /// The node on what the directory holds.
-  ///
-  /// A function of its own, so that the recovered state is freed when it returns. If somebody kept
-  /// it, everything that it shares with the current state would stay in memory, whatever is
-  /// compacted.
-  private func opened(
-    _ files: PosixFileSystem, _ security: NIOLoopBound<NodeSecurity>, on loop: any EventLoop,
-    ended: EventLoopPromise<NodeEnding>
-  ) async throws -> NIOLoopBound<any RunningNode> {
-    // The directory is locked, so every earlier process on it has ended.
+  /// Reads the snapshot and the log; nil if the directory is empty.
+  private func recover() throws -> RecoveredDisk? {
+    // The directory is locked, so every earlier node on it has ended.
     let began = ReplicaLoop<PosixFileSystem, PeerHub>.now()
     var random = SystemRandomNumberGenerator()
     var state: Result<Store, SnapshotFault>?
@@ -111,14 +212,7 @@ struct NodeService: Service {
       state = try SnapshotLoading.read(&reader)
     }
     switch opening {
-    case .unformatted:
-      let disk = DiskIncarnation(random.next())
-      return try await loop.submit { [configuration, log] in
-        NIOLoopBound(
-          WaitingNode(
-            configuration, as: disk, on: loop, ended: ended, security: security.value, log: log),
-          eventLoop: loop)
-      }.get()
+    case .unformatted: return nil
     case .opened(let wal, let recovery):
       guard recovery.identity.node == configuration.id else {
         throw StartFault.otherNode(
@@ -136,15 +230,9 @@ struct NodeService: Service {
         try recovery.snapshot.map { snapshot in
           try StartFault.naming("the snapshot \(snapshot.path)") { try state?.get() }
         } ?? nil
-      let disk = RecoveredDisk(
+      return RecoveredDisk(
         files: files, log: wal, recovery: recovery, store: store ?? Store(), began: began,
         moved: try MovedMembers.read(files))
-      return try await loop.submit { [configuration, log] in
-        NIOLoopBound(
-          try Node(
-            configuration, disk, on: loop, ended: ended, security: security.value, log: log),
-          eventLoop: loop)
-      }.get()
     }
   }
 }

@@ -1,7 +1,7 @@
 import Glibc
 
 /// Programs beside this one, and elsewhere.
-enum Executable {
+package enum Executable {
   /// Whether this user may run it.
   static func isThere(_ path: String) -> Bool { access(path, X_OK) == 0 }
 
@@ -14,7 +14,7 @@ enum Executable {
   }
 
   /// The program of that name in the same directory.
-  static func neighbour(_ name: String) -> String? {
+  package static func neighbour(_ name: String) -> String? {
     guard let own, let slash = own.lastIndex(of: "/") else { return nil }
     return String(own[...slash]) + name
   }

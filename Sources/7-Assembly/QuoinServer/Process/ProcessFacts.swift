@@ -3,11 +3,11 @@ import Glibc
 import HTTPAPI
 
 /// Which program this is, and since when it runs.
-enum ProcessFacts {
+package enum ProcessFacts {
   private static let start = time(nil)
 
-  /// To be called as the process begins: what is asked for first is the start.
-  static func begin() { _ = start }
+  /// Records the start time; only the first call counts.
+  package static func begin() { _ = start }
 
   static func write(to page: inout MetricsPage) {
     let version = String(cString: process_version())

@@ -1,3 +1,4 @@
+internal import ClusterBootstrap
 internal import KeyValueClient
 internal import NetworkTypes
 internal import NodeConfig

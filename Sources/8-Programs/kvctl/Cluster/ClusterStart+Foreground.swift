@@ -1,4 +1,5 @@
 internal import ChildProcesses
+internal import ClusterBootstrap
 internal import NodeConfig
 
 extension ClusterStart {

@@ -1,5 +1,6 @@
 internal import ChildProcesses
 internal import ClientProtocol
+internal import ClusterBootstrap
 internal import Glibc
 internal import KeyValueClient
 internal import NodeConfig

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterBootstrap
 internal import KeyValueClient
 internal import NetworkTypes
 internal import NodeConfig
@@ -25,8 +26,8 @@ struct LayoutOptions: ParsableArguments {
 
   func validate() throws {
     let count = nodes ?? 3
-    guard (1...Limits.localNodes).contains(count) else {
-      throw ValidationError("--nodes must lie between 1 and \(Limits.localNodes).")
+    guard (1...ClusterBootstrap.Limits.localNodes).contains(count) else {
+      throw ValidationError("--nodes must lie between 1 and \(ClusterBootstrap.Limits.localNodes).")
     }
     let clientBase = clientBase ?? Self.clientBase
     let peerBase = peerBase ?? Self.peerBase

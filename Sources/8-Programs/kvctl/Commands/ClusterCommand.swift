@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterBootstrap
 
 struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -16,8 +17,8 @@ struct ClusterCommand: AsyncParsableCommand {
     @OptionGroup var place: ClusterDirectory
 
     func run() async throws {
-      let directory = try LocalCluster.absolute(place.data)
-      let places = try LocalCluster.places(directory)
+      let directory = try Paths.absolute(place.data)
+      let places = try LocalCluster.dataDirectories(directory)
       if places.isEmpty { Terminal.complain("there is no cluster in \(directory)") }
       let (ended, killed) = try await ClusterShutdown(of: places).finish()
       var printer = Printer()

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import Certificates
+internal import ClusterBootstrap
 internal import FoundationEssentials
 internal import KeyValueClient
 internal import NetworkTypes
@@ -39,13 +40,13 @@ struct ClusterInit: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let directory = try LocalCluster.absolute(place.data)
+    let directory = try Paths.absolute(place.data)
     try ClusterCreation.finishInterrupted(directory)
     let files = machine.map { [NodeFile(1, on: $0)] } ?? layout.files
     let isSecure = secure || machine != nil
     let creation = ClusterCreation(
       directory: directory, nodes: files, authority: isSecure ? try .made() : nil,
-      isClosed: machine != nil)
+      authentication: machine == nil ? .disabled : .generatedPassword)
     try creation.run()
     var printer = Printer()
     try printer.line("created a cluster of \(creation.nodes.count) in \(directory)")

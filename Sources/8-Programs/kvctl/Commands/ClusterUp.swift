@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CProcess
 internal import Certificates
+internal import ClusterBootstrap
 internal import KeyValueClient
 internal import NodeConfig
 
@@ -48,9 +49,9 @@ struct ClusterUp: AsyncParsableCommand {
     Interruption.watch()
     // A terminal that closes ends no cluster.
     process_ignore_reload_signals()
-    let directory = try LocalCluster.absolute(place.data)
+    let directory = try Paths.absolute(place.data)
     if fresh {
-      _ = try await ClusterShutdown(of: LocalCluster.places(directory)).finish()
+      _ = try await ClusterShutdown(of: LocalCluster.dataDirectories(directory)).finish()
       // Before the data goes: it is of use yet where the new cluster could not be.
       try await AddressCheck.beforeCreation(layout.files)
       try DirectoryRemoval.remove(directory)
@@ -93,8 +94,8 @@ struct ClusterUp: AsyncParsableCommand {
     }
     let creation = ClusterCreation(
       directory: directory, nodes: layout.files, authority: secure ? try .made() : nil,
-      isClosed: secure)
-    try creation.refuseUnlessFree()
+      authentication: secure ? .generatedPassword : .disabled)
+    try creation.checkIsFree()
     try await AddressCheck.beforeCreation(creation.nodes)
     try creation.run()
     return try LocalCluster(directory: directory)
@@ -120,7 +121,7 @@ struct ClusterUp: AsyncParsableCommand {
   private func startEmpty(_ node: LocalCluster.Node, _ program: String) async throws {
     try refuseRunning(node)
     // Read anew: it is one of the cluster's nodes now.
-    let cluster = try LocalCluster(directory: try LocalCluster.absolute(place.data))
+    let cluster = try LocalCluster(directory: try Paths.absolute(place.data))
     var start = ClusterStart(cluster, kvnode: program)
     try await start.start([node])
     try await start.waitUntilWaiting(node)

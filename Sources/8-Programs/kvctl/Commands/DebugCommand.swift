@@ -34,7 +34,7 @@ struct DebugCommand: AsyncParsableCommand {
         do throws(ClientError) {
           text = try await client.document(path)
         } catch {
-          text = Array(error.message.utf8)
+          text = Terminal.rendered(error.message)
         }
         try section("\(endpoint)\(path)", text, &printer)
       }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CProcess
 internal import Certificates
+internal import ClusterBootstrap
 internal import KeyValueClient
 internal import NodeConfig
 internal import RaftTypes
@@ -46,7 +47,7 @@ struct MemberJoin: AsyncParsableCommand {
     }
     Interruption.watch()
     process_ignore_reload_signals()
-    let directory = try LocalCluster.absolute(place.data)
+    let directory = try Paths.absolute(place.data)
     let node = try await enter(directory, token, issuer)
     try Dialing.encrypt(asNodeWillIn: node.data)
     var start = ClusterStart(try LocalCluster(directory: directory), kvnode: program)

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterBootstrap
 internal import Glibc
 internal import KeyValueStore
 internal import PosixStorage
@@ -24,7 +25,7 @@ struct RecoverCommand: ParsableCommand {
     var directories: [String]
 
     func validate() throws {
-      let names = try directories.map { try LocalCluster.absolute($0) }
+      let names = try directories.map { try Paths.absolute($0) }
       guard Set(names).count == names.count else {
         throw ValidationError("a directory is named twice.")
       }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import Certificates
+internal import ClusterBootstrap
 internal import FoundationEssentials
 internal import Glibc
 internal import KeyValueClient
@@ -56,7 +57,7 @@ struct SetupCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let directory = try LocalCluster.absolute(data)
+    let directory = try Paths.absolute(data)
     try ClusterCreation.finishInterrupted(directory)
     if case .occupied(let full, _) = try ClusterCreation.survey(directory) {
       throw CommandFailure(
@@ -76,7 +77,8 @@ struct SetupCommand: AsyncParsableCommand {
     let text = try revised(file)
     // The cluster first: a configuration alone would make this machine wait for one.
     try ClusterCreation(
-      directory: directory, nodes: [file], authority: plain ? nil : try .made(), isClosed: !plain
+      directory: directory, nodes: [file], authority: plain ? nil : try .made(),
+      authentication: plain ? .disabled : .generatedPassword
     ).run()
     try ClusterCreation.write(text, to: config)
     try await start(file)

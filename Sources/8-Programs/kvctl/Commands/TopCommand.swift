@@ -19,7 +19,6 @@ struct TopCommand: AsyncParsableCommand {
   func run() async throws {
     let endpoints = try connection.resolved()
     Interruption.watch()
-    let isTerminal = Terminal.Stream.output.isTerminal
     var before: (revision: UInt64, at: ContinuousClock.Instant)?
     while !Interruption.isRequested {
       var lines: [String]
@@ -39,10 +38,7 @@ struct TopCommand: AsyncParsableCommand {
         lines = [Terminal.styled(error.message, .red)]
       }
       var printer = Printer()
-      // Home, each line to its end, and what is left below: nothing flickers.
-      if isTerminal { try printer.write("\u{1b}[H".utf8) }
-      for line in lines { try printer.line(isTerminal ? line + "\u{1b}[K" : line) }
-      try printer.write((isTerminal ? "\u{1b}[J" : "\n").utf8)
+      try printer.screen(lines)
       try printer.flush()
       let end = ContinuousClock.now + interval.duration
       while ContinuousClock.now < end, !Interruption.isRequested {

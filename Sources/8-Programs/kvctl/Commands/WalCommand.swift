@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterBootstrap
 internal import PosixStorage
 internal import WriteAheadLog
 

@@ -115,7 +115,7 @@ struct Loader: ~Copyable {
     CommandFailure(
       "record \(record.number + 1), \(EscapedText.string(record.key.prefix(60))): "
         + "\(error.code.rawValue): \(error.message)",
-      status: Departure.status(of: error))
+      status: CommandFailure.Status(error))
   }
 
   private mutating func report() throws(CommandFailure) {

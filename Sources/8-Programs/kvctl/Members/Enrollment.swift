@@ -1,4 +1,5 @@
 internal import Certificates
+internal import ClusterBootstrap
 internal import FoundationEssentials
 internal import KeyValueClient
 internal import NodeConfig

@@ -1,4 +1,5 @@
 internal import Certificates
+internal import ClusterBootstrap
 internal import KeyValueClient
 internal import NodeConfig
 internal import PosixStorage
@@ -16,9 +17,9 @@ struct LocalNode {
 
   /// Every node with data in DIR/n1, DIR/n2, …
   static func all(in directory: String) throws(CommandFailure) -> [LocalNode] {
-    let absolute = try LocalCluster.absolute(directory)
+    let absolute = try Paths.absolute(directory)
     let known = try LocalCluster(directory: absolute).nodes
-    let places = try LocalCluster.places(absolute)
+    let places = try LocalCluster.dataDirectories(absolute)
     return places.compactMap { place in
       let files = PosixFileSystem(root: place, access: .readOnly)
       guard let identity = try? LogContents.identity(files) else { return nil }

@@ -5,14 +5,7 @@ internal import KeyValueClient
 
 /// How kvctl ends: the exit status, and one line on standard error that says what to do.
 enum Departure {
-  enum Status: Int32 {
-    case done = 0
-    case failed = 1
-    case usage = 2
-    /// Not found, or a comparison failed.
-    case negative = 3
-    case unavailable = 4
-  }
+  private typealias Status = CommandFailure.Status
 
   static func leave(_ error: any Error) -> Never {
     switch error {
@@ -21,7 +14,7 @@ enum Departure {
       exit(failure.status.rawValue)
     case let error as ClientError:
       Terminal.complain("\(error.code.rawValue): \(error.message)")
-      exit(status(of: error).rawValue)
+      exit(Status(error).rawValue)
     case let failure as ExchangeFailure:
       Terminal.complain("\(words(failure)); check that the cluster runs (kvctl status)")
       exit(Status.unavailable.rawValue)
@@ -55,31 +48,6 @@ enum Departure {
     case .timedOut: "no reply in time"
     case .replyTooLarge: "a reply that is too long"
     }
-  }
-
-  static func status(of error: ClientError) -> Status {
-    switch error.code {
-    case .notFound, .compareFailed, .leaseNotFound, .locked, .lockLost: .negative
-    case .notLeader, .noQuorum, .timeout, .overloaded, .starting, .stopping, .transferring,
-      .connectionLost, .diskFull, .memoryFull:
-      .unavailable
-    case .transferFailed, .changeUnderWay, .tooLarge, .badRequest, .compacted, .futureRevision,
-      .sessionExpired, .methodNotAllowed, .internalError, .leaseExists, .notANumber,
-      .operationDiffers, .settled, .unauthenticated, .permissionDenied, .alreadyExists:
-      .failed
-    }
-  }
-}
-
-/// A failure of kvctl's own.
-struct CommandFailure: Error {
-  let status: Departure.Status
-  /// One line that says what to do.
-  let message: String
-
-  init(_ message: String, status: Departure.Status = .failed) {
-    self.status = status
-    self.message = message
   }
 }
 

@@ -1,4 +1,5 @@
 internal import CProcess
+internal import ClusterBootstrap
 internal import Glibc
 internal import PosixStorage
 
@@ -61,4 +62,9 @@ final class NodeProcess {
       }
     return CommandFailure("\(directory) is in use by \(holder): \(advice)")
   }
+}
+
+extension LocalCluster.Node {
+  /// The kvnode that runs on the node's data.
+  func process() throws(CommandFailure) -> NodeProcess? { try NodeProcess.running(on: data) }
 }

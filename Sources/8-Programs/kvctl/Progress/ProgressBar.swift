@@ -16,12 +16,12 @@ struct ProgressBar {
     drawn = now
     let width = Terminal.columns(of: .error) ?? 80
     let line = Self.line(share: share, text: text(), elapsed: now - start, width: width)
-    Terminal.write("\r\u{1b}[K" + line, to: .error)
+    Terminal.replaceLine(with: line, on: .error)
   }
 
   /// Wipes the line, so that the result stands where it was.
   mutating func clear() {
-    if drawn != nil { Terminal.write("\r\u{1b}[K", to: .error) }
+    if drawn != nil { Terminal.replaceLine(with: "", on: .error) }
     drawn = nil
   }
 

@@ -1,3 +1,4 @@
+internal import ClusterBootstrap
 internal import NodeConfig
 internal import PosixStorage
 internal import RaftTypes

@@ -1,3 +1,4 @@
+internal import ClusterBootstrap
 internal import KeyValueClient
 internal import KeyValueStore
 internal import NetworkTypes
@@ -50,7 +51,7 @@ struct Restoration {
   func makeAll(
     in directory: String, _ list: MemberList, virtualAddress: Endpoint?
   ) throws(CommandFailure) {
-    let absolute = try LocalCluster.absolute(directory)
+    let absolute = try Paths.absolute(directory)
     let nodes = list.members.map { member in
       NodeFile(
         id: member.id, client: member.client.hostPort, peer: member.peer.hostPort,

@@ -20,7 +20,7 @@ struct SnapshotSource {
   /// Opens it and reads its header. What cannot be opened, or is no snapshot, ends with the status
   /// of wrong usage; a snapshot whose header is damaged with that of a failure.
   init(_ path: String) throws(CommandFailure) {
-    let absolute = FilePath(try LocalCluster.absolute(path))
+    let absolute = FilePath(try Paths.absolute(path))
     self.path = path
     guard FileKind.of(absolute.string) != .directory else {
       throw CommandFailure("\(path) is a directory: name a snapshot in it", status: .usage)

@@ -48,7 +48,7 @@ struct SnapshotTarget {
   ) throws(CommandFailure) {
     let path = FilePath((destination.path ?? Self.temporaryPath()) + ".partial")
     self.destination = destination
-    staging = try LocalCluster.absolute(path.string)
+    staging = try Paths.absolute(path.string)
     files = PosixFileSystem(root: FilePath(staging).removingLastComponent().string)
     name = path.lastComponent?.string ?? ""
     unlink(staging)

@@ -73,7 +73,7 @@ extension ClusterView {
       where [.unauthenticated, .badRequest].contains(error.code)
         || error.message.contains("certificate") || error.message.contains("TLS")
       {
-        throw CommandFailure(error.message, status: Departure.status(of: error))
+        throw CommandFailure(error.message, status: CommandFailure.Status(error))
       }
       let asked = endpoints.map(\.description).joined(separator: ", ")
       throw CommandFailure(

@@ -3,7 +3,7 @@ import NodeConfig
 import RaftTypes
 import Testing
 
-@testable import kvnode
+@testable import QuoinServer
 
 @Suite("Where a node's data is")
 struct DataDirectoryTests {

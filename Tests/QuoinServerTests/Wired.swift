@@ -13,7 +13,7 @@ import Replica
 import Synchronization
 import VirtualIP
 
-@testable import kvnode
+@testable import QuoinServer
 
 /// A node's end of the conversation with a guard, on an event loop of its own; the test is the
 /// guard.

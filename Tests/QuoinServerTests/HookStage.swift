@@ -9,7 +9,7 @@ import Replica
 import Synchronization
 import VirtualIP
 
-@testable import kvnode
+@testable import QuoinServer
 
 /// A node in mode command, whose program is a shell script.
 final class HookStage: Sendable {

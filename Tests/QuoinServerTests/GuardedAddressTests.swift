@@ -10,7 +10,7 @@ import TestTraits
 import Testing
 import VirtualIP
 
-@testable import kvnode
+@testable import QuoinServer
 
 @Suite("A node and its guard", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct GuardedAddressTests {

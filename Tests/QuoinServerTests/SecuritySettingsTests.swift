@@ -1,7 +1,7 @@
 import Certificates
 import Testing
 
-@testable import kvnode
+@testable import QuoinServer
 
 @Suite("Security settings of kvnode")
 struct SecuritySettingsTests {

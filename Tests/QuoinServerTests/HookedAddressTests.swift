@@ -5,7 +5,7 @@ import TestTraits
 import Testing
 import VirtualIP
 
-@testable import kvnode
+@testable import QuoinServer
 
 @Suite("The operator's program", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct HookedAddressTests {

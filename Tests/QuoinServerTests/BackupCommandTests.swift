@@ -2,7 +2,7 @@ import NIOCore
 import TestTraits
 import Testing
 
-@testable import kvnode
+@testable import QuoinServer
 
 @Suite("When backup.command runs", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct BackupCommandTests {

@@ -1,11 +1,12 @@
+package import AdminSupport
 internal import Glibc
 internal import SystemPackage
 
 /// Removes what kvctl and kvnode made, and nothing else.
-enum DirectoryRemoval {
+package enum DirectoryRemoval {
   /// Removes the node directories in DIR, and DIR when nothing else is in it. Throws, having
   /// removed nothing, when other files lie in a node's directory.
-  static func remove(_ directory: String) throws(CommandFailure) {
+  package static func remove(_ directory: String) throws(CommandFailure) {
     let paths = try LocalCluster.nodeDirectories(directory)
     for path in paths {
       let strange = try LocalCluster.names(in: path).filter { !NodeDirectory.isOurs($0) }

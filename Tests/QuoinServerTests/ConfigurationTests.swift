@@ -8,7 +8,7 @@ import RaftTypes
 import Replica
 import Testing
 
-@testable import kvnode
+@testable import QuoinServer
 
 @Suite("Configuration of kvnode")
 struct ConfigurationTests {

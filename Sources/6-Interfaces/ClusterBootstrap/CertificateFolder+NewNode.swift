@@ -1,19 +1,20 @@
-internal import Certificates
+package import AdminSupport
+package import Certificates
 internal import FoundationEssentials
 internal import NetworkTypes
-internal import NodeConfig
+package import NodeConfig
 
 extension Authority {
-  /// That of a new cluster.
-  static func made() throws(CommandFailure) -> Authority {
+  /// The CA of a new cluster.
+  package static func made() throws(CommandFailure) -> Authority {
     do { return try Authority(at: Date()) } catch { throw CommandFailure("\(error)") }
   }
 }
 
 extension CertificateFolder {
-  /// Makes a new node's certificates; it encrypts from its first start.
-  /// - Parameter since: the index of the membership that stands.
-  func begin(
+  /// Issues a new node's certificate, so that it uses TLS from its first start.
+  /// - Parameter since: the log index of the current membership.
+  package func begin(
     with authority: Authority, for node: NodeFile, since: UInt64
   ) throws(CommandFailure) {
     do {

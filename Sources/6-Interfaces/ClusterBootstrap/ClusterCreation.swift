@@ -1,35 +1,54 @@
-internal import Certificates
+package import AdminSupport
+package import Certificates
 internal import EntryFormat
 internal import FoundationEssentials
 internal import Glibc
 internal import NetworkTypes
-internal import NodeConfig
-internal import PosixStorage
+package import NodeConfig
+package import PosixStorage
 internal import RaftTypes
 internal import SystemPackage
-internal import WriteAheadLog
+package import WriteAheadLog
 
-/// Creates a cluster: once, and only where nothing was.
+/// Creates the data directories of a new cluster.
 ///
-/// The data of every node is prepared whole in its own directory before that of the first takes its
-/// place there (`EpochChange`): an interrupted creation is begun anew, or finished once the first
-/// node has its data. No directory changes its name, so each may be a mount point.
+/// Every node's data is staged completely in its own directory before the first is activated
+/// (`EpochChange`). An interrupted creation restarts, or is finished if a node was activated. No
+/// directory is renamed, so each may be a mount point.
 ///
-/// A directory that lost its disks must never become a new, empty cluster under the old addresses
-/// (pitfall 69), so any data in DIR is refused, and nothing overrides that.
-struct ClusterCreation {
-  /// Where the data of a node is prepared.
-  typealias Place = Subdirectory<PosixFileSystem>
+/// A cluster that lost its disks must never come back empty under the old addresses (pitfall 69),
+/// so any data in the directory is rejected, and nothing overrides that.
+package struct ClusterCreation {
+  /// Where a node's data is staged.
+  package typealias Staging = Subdirectory<PosixFileSystem>
 
   let directory: String
-  let nodes: [NodeFile]
-  /// Nil: connections are plain.
-  var authority: Authority?
-  /// Whether users must sign in, from the first entries of the log on.
-  var isClosed = false
+  package let nodes: [NodeFile]
+  /// The CA; nil for plaintext connections.
+  private let authority: Authority?
+  private let authentication: Authentication
 
-  /// What DIR holds now.
-  enum Ground: Equatable {
+  /// Whether authentication is enabled by the first entries of the log, and with which password.
+  package enum Authentication {
+    case disabled
+    /// The password of root is generated and stored as a `RootPassword`.
+    case generatedPassword
+    /// The caller keeps the password of root.
+    case password(String)
+  }
+
+  package init(
+    directory: String, nodes: [NodeFile], authority: Authority? = nil,
+    authentication: Authentication = .disabled
+  ) {
+    self.directory = directory
+    self.nodes = nodes
+    self.authority = authority
+    self.authentication = authentication
+  }
+
+  /// What the directory contains.
+  package enum Contents: Equatable {
     case free
     /// These nodes have data, those have none.
     case occupied(full: [String], empty: [String])
@@ -37,11 +56,16 @@ struct ClusterCreation {
     case foreign([String])
   }
 
-  /// Throws, having touched nothing, unless DIR is free.
-  func run() throws(CommandFailure) {
-    let (cluster, members, genesis) = birth()
-    let password = isClosed ? RootPassword.draw() : nil
-    let closing = try password.map(RootPassword.closing)
+  /// Creates the cluster. Throws, without changing anything, unless the directory is free.
+  package func run() throws(CommandFailure) {
+    let (cluster, members, genesis) = makeGenesis()
+    let password: String? =
+      switch authentication {
+      case .disabled: nil
+      case .generatedPassword: RootPassword.generate()
+      case .password(let given): given
+      }
+    let command = try password.map(RootPassword.enablingCommand)
     try run(epoch: cluster.epoch) { (file, place) throws(CommandFailure) in
       guard let member = members.first(where: { $0.id.number == file.id }) else {
         preconditionFailure("ClusterCreation: node \(file.id) is no member")
@@ -50,29 +74,30 @@ struct ClusterCreation {
         cluster: cluster, node: member.id, incarnation: member.incarnation)
       do throws(LogFault) {
         try WriteAheadLog.format(
-          place, identity, genesis: genesis, level: .newest, command: closing)
+          place, identity, genesis: genesis, level: .newest, command: command)
       } catch {
         throw CommandFailure("cannot format \(directory)/n\(file.id): \(error)")
       }
     }
-    if let password { try RootPassword(in: directory).write(password) }
+    guard case .generatedPassword = authentication, let password else { return }
+    try RootPassword(in: directory).write(password)
   }
 
   /// The same, for directories that `format` fills.
-  func run(
-    epoch: UInt64, _ format: (NodeFile, Place) throws(CommandFailure) -> Void
+  package func run(
+    epoch: UInt64, _ format: (NodeFile, Staging) throws(CommandFailure) -> Void
   ) throws(CommandFailure) {
-    try refuseUnlessFree()
+    try checkIsFree()
     var locks: [DirectoryLock] = []
     defer { withExtendedLifetime(locks) {} }
     do {
-      for path in nodes.map(path) { locks.append(try Self.take(path)) }
+      for path in nodes.map(path) { locks.append(try Self.lock(path)) }
       // Somebody may have created a cluster here meanwhile.
-      try refuseUnlessFree()
+      try checkIsFree()
       for path in nodes.map(path) { try Self.clear(path) }
       for node in nodes { try prepare(node, epoch, format) }
     } catch {
-      // A disk that is full shall not stay so, and a name not stay taken.
+      // Free the disk space and the directory names again.
       for path in nodes.map(path).prefix(locks.count) { try? Self.clear(path, withLock: true) }
       try? DirectoryRemoval.removeDirectory(directory)
       throw error
@@ -82,10 +107,11 @@ struct ClusterCreation {
 
   private func path(_ node: NodeFile) -> String { "\(directory)/n\(node.id)" }
 
-  func refuseUnlessFree() throws(CommandFailure) {
+  /// Throws if the directory contains data or unknown files.
+  package func checkIsFree() throws(CommandFailure) {
     switch try Self.survey(directory) {
     case .free: break
-    case .occupied(let full, let empty): throw refusal(full: full, empty: empty)
+    case .occupied(let full, let empty): throw rejection(full: full, empty: empty)
     case .foreign(let names):
       throw CommandFailure(
         "\(directory) holds other files (\(names.joined(separator: ", "))): name an empty directory"
@@ -93,7 +119,8 @@ struct ClusterCreation {
     }
   }
 
-  static func survey(_ directory: String) throws(CommandFailure) -> Ground {
+  /// What `directory` contains now.
+  package static func survey(_ directory: String) throws(CommandFailure) -> Contents {
     let paths = try LocalCluster.nodeDirectories(directory)
     var full: [String] = []
     var empty: [String] = []
@@ -110,7 +137,7 @@ struct ClusterCreation {
     return foreign.isEmpty ? .free : .foreign(foreign.sorted())
   }
 
-  private func refusal(full: [String], empty: [String]) -> CommandFailure {
+  private func rejection(full: [String], empty: [String]) -> CommandFailure {
     let missing =
       empty + nodes.map { "n\($0.id)" }.filter { !full.contains($0) && !empty.contains($0) }
     let holders = full.joined(separator: ", ")
@@ -125,7 +152,7 @@ struct ClusterCreation {
         + "a copy, or move \(directory) away to start anew; nothing was changed")
   }
 
-  private static func take(_ path: String) throws(CommandFailure) -> DirectoryLock {
+  private static func lock(_ path: String) throws(CommandFailure) -> DirectoryLock {
     do {
       try PosixFileSystem(root: path).makeRoot()
       return try DirectoryLock(directory: path)
@@ -144,10 +171,10 @@ struct ClusterCreation {
   }
 
   private func prepare(
-    _ node: NodeFile, _ epoch: UInt64, _ format: (NodeFile, Place) throws(CommandFailure) -> Void
+    _ node: NodeFile, _ epoch: UInt64, _ format: (NodeFile, Staging) throws(CommandFailure) -> Void
   ) throws(CommandFailure) {
     let change = EpochChange(PosixFileSystem(root: path(node)), epoch: epoch)
-    let place: Place
+    let place: Staging
     do throws(LogFault) {
       place = try change.prepare()
     } catch {
@@ -160,12 +187,12 @@ struct ClusterCreation {
     try Self.write(node.text, to: "\(path(node))/\(change.prepared)/\(NodeFile.name)")
   }
 
-  private func birth() -> (ClusterID, [Member], Entry) {
-    var chance = SystemRandomNumberGenerator()
-    let cluster = ClusterID(chance.next(), epoch: 1)
+  private func makeGenesis() -> (ClusterID, [Member], Entry) {
+    var random = SystemRandomNumberGenerator()
+    let cluster = ClusterID(random.next(), epoch: 1)
     let members = nodes.map { node in
       Member(
-        id: NodeID(node.id), incarnation: DiskIncarnation(chance.next()),
+        id: NodeID(node.id), incarnation: DiskIncarnation(random.next()),
         peerAddress: node.peer.description, clientAddress: node.client.description)
     }
     let genesis = Entry(
@@ -179,7 +206,8 @@ struct ClusterCreation {
     UInt64(max(0, Date().timeIntervalSince1970) * 1000)
   }
 
-  static func write(_ text: String, to path: String) throws(CommandFailure) {
+  /// Writes and syncs a configuration file.
+  package static func write(_ text: String, to path: String) throws(CommandFailure) {
     do {
       let file = try FileDescriptor.open(
         FilePath(path), .writeOnly, options: [.create, .truncate, .closeOnExec],

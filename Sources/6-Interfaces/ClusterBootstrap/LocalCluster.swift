@@ -1,34 +1,33 @@
+package import AdminSupport
 internal import Glibc
-internal import NetworkTypes
-internal import NodeConfig
-internal import PosixStorage
+package import NetworkTypes
+package import NodeConfig
+package import PosixStorage
 internal import SystemPackage
 internal import WriteAheadLog
 
 /// The nodes of a cluster whose data directories lie side by side: DIR/n1, DIR/n2, …
-struct LocalCluster {
-  struct Node {
+package struct LocalCluster: Sendable {
+  /// One node of the cluster.
+  package struct Node: Sendable {
     /// DIR/nK.
     let directory: String
-    /// Where its data is: the same, unless somebody moved it away and said so in node.yaml.
-    let data: String
-    let file: NodeFile
+    /// The data directory: the same, unless node.yaml names another.
+    package let data: String
+    package let file: NodeFile
 
-    var configuration: String { directory + "/" + NodeFile.name }
-    var log: String { directory + "/kvnode.log" }
-
-    /// The kvnode that runs on the data.
-    func process() throws(CommandFailure) -> NodeProcess? { try NodeProcess.running(on: data) }
+    package var configuration: String { directory + "/" + NodeFile.name }
+    package var log: String { directory + "/kvnode.log" }
   }
 
   /// Absolute.
-  let directory: String
+  package let directory: String
   /// Ascending by id.
-  let nodes: [Node]
+  package let nodes: [Node]
 
   /// Reads what `cluster init` wrote; no nodes when there is nothing.
-  init(directory: String) throws(CommandFailure) {
-    self.directory = try Self.absolute(directory)
+  package init(directory: String) throws(CommandFailure) {
+    self.directory = try Paths.absolute(directory)
     var nodes: [Node] = []
     for path in try Self.nodeDirectories(self.directory) {
       guard let file = try Self.nodeFile(path) else { continue }
@@ -37,7 +36,8 @@ struct LocalCluster {
     self.nodes = nodes.sorted { $0.file.id < $1.file.id }
   }
 
-  func node(_ id: UInt64) throws(CommandFailure) -> Node {
+  /// The node with this ID; throws if there is none.
+  package func node(_ id: UInt64) throws(CommandFailure) -> Node {
     guard let node = nodes.first(where: { $0.file.id == id }) else {
       let known = nodes.map { "\($0.file.id)" }.joined(separator: ", ")
       throw CommandFailure(
@@ -48,11 +48,12 @@ struct LocalCluster {
   }
 
   /// The virtual address and then the nodes: what a client of this cluster connects to.
-  var addresses: [HostPort] {
+  package var addresses: [HostPort] {
     (nodes.first?.file.virtualAddress.map { [$0] } ?? []) + nodes.map(\.file.client)
   }
 
-  static func holder(of directory: String) throws(CommandFailure) -> LockHolder? {
+  /// The process that has locked a data directory.
+  package static func holder(of directory: String) throws(CommandFailure) -> LockHolder? {
     do throws(LockFault) {
       return try DirectoryLock.holder(of: directory)
     } catch {
@@ -60,9 +61,9 @@ struct LocalCluster {
     }
   }
 
-  /// Every place where a node of DIR may run: its directories, whatever is in them, and the data
-  /// that their files name elsewhere.
-  static func places(_ directory: String) throws(CommandFailure) -> [String] {
+  /// Every directory that a node of the cluster may run on: DIR/nK, whatever it contains, and those
+  /// that `node.data` names.
+  package static func dataDirectories(_ directory: String) throws(CommandFailure) -> [String] {
     let moved = try LocalCluster(directory: directory).nodes.map(\.data)
     let own = try nodeDirectories(directory)
     return own + moved.filter { !own.contains($0) }
@@ -86,33 +87,20 @@ struct LocalCluster {
     }
   }
 
-  static func absolute(_ path: String) throws(CommandFailure) -> String {
-    guard !path.isEmpty else {
-      throw CommandFailure("a directory's name is empty: is a variable not set?", status: .usage)
-    }
-    let given = FilePath(path)
-    guard !given.isAbsolute else { return given.lexicallyNormalized().string }
-    guard let working = getcwd(nil, 0) else {
-      throw CommandFailure("the working directory is gone: name an absolute path")
-    }
-    defer { free(working) }
-    return FilePath(String(cString: working)).pushing(given).lexicallyNormalized().string
-  }
-
   /// Whoever moves or copies a cluster's directory means what lies in it. So a `node.data` that
   /// names another place does not count when that is gone, or is a node's directory of its own: the
   /// one that this was copied from.
   private static func data(of directory: String, _ file: NodeFile) throws(CommandFailure) -> String
   {
     guard let named = file.data else { return directory }
-    let place = try absolute(named)
+    let place = try Paths.absolute(named)
     guard place != directory, access(place, F_OK) == 0 else { return directory }
     guard let other = try? nodeFile(place) else { return place }
     return other.data == nil || other.data == named ? directory : place
   }
 
-  /// What `node.yaml` in a data directory says; nil when there is none.
-  static func nodeFile(_ directory: String) throws(CommandFailure) -> NodeFile? {
+  /// The node.yaml in a data directory; nil if there is none.
+  package static func nodeFile(_ directory: String) throws(CommandFailure) -> NodeFile? {
     let path = directory + "/" + NodeFile.name
     guard access(path, F_OK) == 0 else { return nil }
     guard let file = NodeFile(try configuration(at: path)) else {
@@ -122,7 +110,8 @@ struct LocalCluster {
     return file
   }
 
-  static func configuration(at path: String) throws(CommandFailure) -> ConfigurationFile {
+  /// Reads a configuration file.
+  package static func configuration(at path: String) throws(CommandFailure) -> ConfigurationFile {
     do { return try ConfigurationFile(path: path) } catch { throw CommandFailure("\(error)") }
   }
 }

@@ -1,3 +1,4 @@
+package import AdminSupport
 internal import Glibc
 internal import NodeConfig
 internal import PosixStorage
@@ -5,9 +6,9 @@ internal import RaftTypes
 internal import WriteAheadLog
 
 extension ClusterCreation {
-  /// Finishes a creation that was interrupted after the first node had got its data: then that of
-  /// all others is whole and waits for its place. Does nothing anywhere else.
-  static func finishInterrupted(_ directory: String) throws(CommandFailure) {
+  /// Finishes a creation that was interrupted after the first node was activated, when the data of
+  /// all others is completely staged. Does nothing in any other state.
+  package static func finishInterrupted(_ directory: String) throws(CommandFailure) {
     var waiting: [(path: String, cluster: ClusterID)] = []
     var begun: [ClusterID] = []
     for path in try LocalCluster.nodeDirectories(directory) {
@@ -22,7 +23,7 @@ extension ClusterCreation {
     for (path, cluster) in waiting where begun.contains(cluster) { try finish(path) }
   }
 
-  /// Puts the prepared data of a node in its place. May be repeated.
+  /// Activates a node's staged data. Idempotent.
   static func finish(_ path: String) throws(CommandFailure) {
     do throws(LogFault) {
       guard let change = try EpochChange.found(on: PosixFileSystem(root: path)) else { return }
@@ -39,7 +40,7 @@ extension ClusterCreation {
     }
   }
 
-  /// The cluster whose data waits in a directory that has none; nil as well where a recovery put
+  /// The cluster whose data is staged in an otherwise empty directory. Nil if a recovery has moved
   /// old data aside, which `recover apply` finishes.
   private static func prepared(_ files: PosixFileSystem) throws(CommandFailure) -> ClusterID? {
     do throws(LogFault) {

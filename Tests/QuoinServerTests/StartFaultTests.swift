@@ -3,7 +3,7 @@ import NIOCore
 import RaftTypes
 import Testing
 
-@testable import kvnode
+@testable import QuoinServer
 
 @Suite("Why a node cannot start")
 struct StartFaultTests {

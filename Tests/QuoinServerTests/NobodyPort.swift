@@ -3,7 +3,8 @@ import HTTPAPI
 import RaftTypes
 
 /// For a server that is asked nothing.
-final class NobodyPort: RequestPort {
+final class NobodyPort: CallPort, RequestPort {
+  let leader: NodeID? = NodeID(1)
   var stamp: ReplyStamp {
     ReplyStamp(node: NodeID(1), term: .zero, index: .zero, revision: Revision(0))
   }

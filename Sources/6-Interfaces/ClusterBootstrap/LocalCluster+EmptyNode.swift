@@ -1,12 +1,13 @@
+package import AdminSupport
 internal import Certificates
 internal import Glibc
 internal import NetworkTypes
 internal import NodeConfig
 
 extension LocalCluster {
-  /// Makes a directory without data for node `id`: a new one's, or that of a member whose disk was
-  /// lost. Its addresses follow from the others', whose ports lie side by side.
-  func emptyNode(_ id: UInt64) throws(CommandFailure) -> Node {
+  /// Creates an empty directory for a new member, or for one that lost its disk. Its addresses are
+  /// derived from the other nodes' consecutive ports.
+  package func emptyNode(_ id: UInt64) throws(CommandFailure) -> Node {
     let path = "\(directory)/n\(id)"
     let known = [NodeFile.name, "kvnode.log", "lock", CertificateFolder.name]
     guard try Self.names(in: path).allSatisfy(known.contains) else {

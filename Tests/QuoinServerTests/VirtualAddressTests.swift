@@ -3,7 +3,7 @@ import NetworkTypes
 import RaftCore
 import Testing
 
-@testable import kvnode
+@testable import QuoinServer
 
 @Suite("How a node is told of the virtual IP")
 struct VirtualAddressTests {
