@@ -1,3 +1,4 @@
+import ClusterAdmin
 import Determinism
 import EntryFormat
 import Glibc

@@ -3,6 +3,7 @@ import NodeConfig
 import RaftTypes
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("A plan for machines with other addresses")
@@ -24,7 +25,7 @@ struct MovedPlanTests {
       configured(1, "new1:1"), configured(2, "h2:1"), configured(3, "h3:2"),
     ])
     #expect(plan.moved.map(\.member.id) == [NodeID(1), NodeID(3)])
-    let text = plan.lines(try RecoveredState(plan)).joined(separator: "\n")
+    let text = plan.lines(try ReplayedState(plan)).joined(separator: "\n")
     #expect(text.contains("node 1 listens at new1:1, and the others look for it at h1:1"))
     #expect(!text.contains("start their nodes"))
     #expect(
@@ -35,7 +36,7 @@ struct MovedPlanTests {
     let same = try RecoveryPlan([configured(1, "0.0.0.0:1"), configured(2, "10.0.0.2:1")])
     #expect(same.moved.isEmpty)
     #expect(
-      same.lines(try RecoveredState(same)).contains {
+      same.lines(try ReplayedState(same)).contains {
         $0.contains("they look for each other there")
       })
   }

@@ -73,3 +73,12 @@ package struct NodeFile: Equatable, Sendable {
     self.virtualAddress = virtualAddress
   }
 }
+
+extension NodeFile {
+  /// A node that has a machine to itself.
+  package init(_ id: UInt64, on host: String, clientPort: UInt16 = 7379, peerPort: UInt16 = 7380) {
+    self.init(
+      id: id, client: HostPort(host: host, port: clientPort),
+      peer: HostPort(host: host, port: peerPort))
+  }
+}

@@ -1,6 +1,5 @@
 package import AdminSupport
 package import Certificates
-internal import EntryFormat
 internal import FoundationEssentials
 internal import Glibc
 internal import NetworkTypes

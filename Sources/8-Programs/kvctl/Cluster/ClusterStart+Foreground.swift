@@ -1,8 +1,19 @@
 internal import ChildProcesses
+internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import NodeConfig
 
 extension ClusterStart {
+  init(_ cluster: LocalCluster, kvnode: String) {
+    self.init(cluster, kvnode: kvnode, connect: Dialing.client, monitor: TerminalMonitor())
+  }
+
+  /// Starts the nodes, and from now on uses TLS if they do.
+  mutating func start(_ nodes: [LocalCluster.Node]) async throws(CommandFailure) {
+    if let first = nodes.first { try Dialing.encrypt(asNodeWillIn: first.data) }
+    try await launch(nodes)
+  }
+
   /// Until Ctrl-C, which stops what was started here.
   /// - Parameter data: the directory, as the user names it.
   func stayInForeground(of data: String) async throws {

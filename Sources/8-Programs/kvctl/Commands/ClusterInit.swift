@@ -3,7 +3,6 @@ internal import Certificates
 internal import ClusterBootstrap
 internal import FoundationEssentials
 internal import KeyValueClient
-internal import NetworkTypes
 internal import NodeConfig
 
 struct ClusterInit: AsyncParsableCommand {
@@ -69,15 +68,6 @@ struct ClusterInit: AsyncParsableCommand {
     return start + ["", "then, within an hour, on each other machine one of these:", ""]
       + tokens.map { "  kvnode join \($0.text)" }
       + ["", "each works once; kvctl member token makes more"]
-  }
-}
-
-extension NodeFile {
-  /// A node that has a machine to itself.
-  init(_ id: UInt64, on host: String, clientPort: UInt16 = 7379, peerPort: UInt16 = 7380) {
-    self.init(
-      id: id, client: HostPort(host: host, port: clientPort),
-      peer: HostPort(host: host, port: peerPort), virtualAddress: nil)
   }
 }
 

@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import Certificates
-internal import ClusterBootstrap
+internal import ClusterAdmin
 internal import FoundationEssentials
 internal import KeyValueClient
 internal import NodeConfig
@@ -23,9 +23,6 @@ struct ClusterSecure: AsyncParsableCommand {
   @Flag(help: "Clients may go on without encryption; members may not.") var keepPlainClients = false
   @OptionGroup var connection: ConnectionOptions
 
-  /// How long nodes may take to follow: they look every two seconds.
-  private static let patience: Duration = .seconds(30)
-
   func run() async throws {
     let nodes = try LocalNode.all(in: place.data)
     guard !nodes.isEmpty else {
@@ -35,16 +32,17 @@ struct ClusterSecure: AsyncParsableCommand {
     }
     let others = try await strangers(nodes)
     let last = EncryptionModes(clients: keepPlainClients ? .both : .on, members: .on)
-    if finish { return try await end(nodes, last) }
-    try await equip(nodes)
-    for node in nodes where try node.folder.wanted() == .off { try node.folder.want(.both) }
-    try await follow(nodes) { $0.modes.clients != .off && $0.modes.members != .off }
-    if others.isEmpty {
-      // The last plain connection goes when its successor is open.
-      try await follow(nodes) { $0.plain == 0 }
-      return try await end(nodes, last)
+    let rollout = TLSRollout(nodes, monitor: TerminalMonitor())
+    if !finish {
+      try await rollout.begin(token: token)
+      guard others.isEmpty else { return try invite(others, from: nodes[0]) }
+      try await rollout.waitForPeerConnections()
     }
-    try invite(others, from: nodes[0])
+    try await rollout.finish(with: last)
+    try say([
+      "connections are encrypted",
+      "programs need https:// and \(nodes[0].folder.authorityFile); kvctl on this machine finds it",
+    ])
   }
 
   /// Members that are on other machines.
@@ -60,55 +58,6 @@ struct ClusterSecure: AsyncParsableCommand {
     }
     let members = try await client.members().members
     return members.filter { member in !nodes.contains { NodeID($0.id) == member.id } }
-  }
-
-  /// Gives every node the authority and a certificate.
-  private func equip(_ nodes: [LocalNode]) async throws {
-    let missing = nodes.filter { !$0.folder.isMade }
-    guard !missing.isEmpty else { return }
-    let authority: Authority
-    if let known = try nodes.first(where: { $0.folder.isMade })?.folder.authority() {
-      authority = known
-    } else if let token {
-      guard let token = JoinToken(token) else {
-        throw CommandFailure("this is no token: paste the whole line", status: .usage)
-      }
-      authority = try await Enrollment.redeem(token).authority
-    } else {
-      authority = try .made()
-    }
-    for node in missing {
-      // The node names its own addresses when it looks.
-      try node.folder.write(
-        authority, for: .node(node.id, since: 0), hosts: node.client.map { [$0.host] } ?? [],
-        at: Date())
-    }
-  }
-
-  private func end(_ nodes: [LocalNode], _ modes: EncryptionModes) async throws {
-    for node in nodes { try node.folder.want(modes) }
-    try await follow(nodes) { $0.modes == modes }
-    try say([
-      "connections are encrypted",
-      "programs need https:// and \(nodes[0].folder.authorityFile); kvctl on this machine finds it",
-    ])
-  }
-
-  /// Waits until the nodes that run do what they are told.
-  private func follow(
-    _ nodes: [LocalNode], _ isReached: ((modes: EncryptionModes, plain: Int)) -> Bool
-  ) async throws {
-    let end = ContinuousClock.now + Self.patience
-    for node in nodes where try NodeProcess.running(on: node.data) != nil {
-      while try !isReached(node.folder.applied()) {
-        guard ContinuousClock.now < end, !Interruption.isRequested else {
-          throw CommandFailure(
-            "node \(node.id) does not follow: its log says why, or its configuration has "
-              + "tls.clients or tls.members; the command may be repeated")
-        }
-        try? await Task.sleep(for: .milliseconds(100))
-      }
-    }
   }
 
   private func invite(_ others: [MembershipAnswer.Member], from node: LocalNode) throws {

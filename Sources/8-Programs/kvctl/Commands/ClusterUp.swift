@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CProcess
 internal import Certificates
+internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import KeyValueClient
 internal import NodeConfig
@@ -53,7 +54,7 @@ struct ClusterUp: AsyncParsableCommand {
     if fresh {
       _ = try await ClusterShutdown(of: LocalCluster.dataDirectories(directory)).finish()
       // Before the data goes: it is of use yet where the new cluster could not be.
-      try await AddressCheck.beforeCreation(layout.files)
+      try await AddressCheck.beforeCreation(layout.files, connect: Dialing.client)
       try DirectoryRemoval.remove(directory)
     }
     let cluster = try await existingOrNew(directory)
@@ -96,7 +97,7 @@ struct ClusterUp: AsyncParsableCommand {
       directory: directory, nodes: layout.files, authority: secure ? try .made() : nil,
       authentication: secure ? .generatedPassword : .disabled)
     try creation.checkIsFree()
-    try await AddressCheck.beforeCreation(creation.nodes)
+    try await AddressCheck.beforeCreation(creation.nodes, connect: Dialing.client)
     try creation.run()
     return try LocalCluster(directory: directory)
   }

@@ -1,7 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
-internal import JSONText
-internal import KeyValueClient
+internal import DataTransfer
 
 struct ExportCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -26,20 +25,9 @@ struct ExportCommand: AsyncParsableCommand {
       range: try bounds.range(prefix: prefix) ?? .all,
       revision: try await read.wantedRevision(client))
     var printer = Printer()
-    var json = JSONWriter()
-    var leased = 0
-    for try await item in client.range(query, consistency: read.consistency) {
-      if item.lease != nil {
-        if skipLeased { continue }
-        leased += 1
-      }
-      json.removeAll()
-      json.beginObject()
-      json.member("key", data: item.key)
-      json.member("value", data: item.value)
-      json.endObject()
-      try printer.line(json.bytes)
-    }
+    let leased = try await Export.run(
+      query, from: client, consistency: read.consistency, skipsLeased: skipLeased
+    ) { try printer.line($0) }
     try printer.flush()
     guard leased > 0 else { return }
     Terminal.complain(

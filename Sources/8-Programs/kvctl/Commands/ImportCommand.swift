@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import ClientProtocol
+internal import DataTransfer
 internal import KeyValueClient
 
 struct ImportCommand: AsyncParsableCommand {
@@ -57,81 +57,19 @@ struct ImportCommand: AsyncParsableCommand {
       ClientConfiguration(toward: places, deadline: load.timeout.duration))
     // It answers, before anything is asked of the other one.
     _ = try await client.status()
-    let (source, revision) = try await open(endpoint)
-    try await client.raiseRevision(to: Self.revision(above: revision))
-    Interruption.watch()
-    try await copy(source, CopiedLeases(source, client), client)
-  }
-
-  /// A round number, and so far ahead that etcd does not get there while it is followed.
-  private static func revision(above etcds: UInt64) -> Revision {
-    let step: UInt64 = 10_000_000_000
-    return Revision((min(etcds, .max / 2) / step + 2) * step)
-  }
-
-  /// The etcd, once it has answered, and its newest revision.
-  private func open(_ endpoint: Endpoint) async throws -> (EtcdSource, UInt64) {
-    var endpoint = endpoint
-    if etcdCacert != nil || etcdCert != nil { endpoint.isSecure = true }
+    var source = endpoint
+    if etcdCacert != nil || etcdCert != nil { source.isSecure = true }
     let encryption = ClientEncryption(
       authority: try etcdCacert.map(Dialing.text), certificate: try etcdCert.map(Dialing.text),
       key: try etcdKey.map(Dialing.text))
-    let source = EtcdSource(endpoint, deadline: .seconds(5), encryption: encryption)
-    do throws(ClientError) {
-      return (source, try await source.page(from: [0], at: 0, limit: 1).revision)
-    } catch {
-      throw CommandFailure(
-        "no etcd answers at \(endpoint): \(error.message). It must be 3.4 or newer and want no "
-          + "password; for TLS give --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable
-      )
-    }
-  }
-
-  private func copy(
-    _ source: EtcdSource, _ leases: CopiedLeases, _ client: KeyValueClient
-  ) async throws {
-    let follow = follow
-    let keeping = Task { await leases.keep() }
-    defer { keeping.cancel() }
-    let working = Task {
-      var work = EtcdImport(source, client, leases)
-      try await work.copy()
-      guard !Interruption.isRequested else {
-        throw CommandFailure("interrupted after \(Figures.counted(work.copied, "key")): repeat it")
-      }
+    let work = try await EtcdImport(
+      from: source, encryption: encryption, to: client, escaping: .standard,
+      monitor: TerminalMonitor())
+    Interruption.watch()
+    try await work.run(following: follow) { line in
       var printer = Printer()
-      try printer.line(
-        "copied \(Figures.counted(work.copied, "key")), as they were at etcd's revision "
-          + "\(work.revision)")
+      try printer.line(line)
       try printer.flush()
-      try work.checkComplete()
-      if follow { try await work.follow() }
-      return work
-    }
-    // Cancelled, it stops listening; what it is writing it still writes.
-    let watching = Task {
-      while !Interruption.isRequested { try await Task.sleep(for: .milliseconds(100)) }
-      working.cancel()
-    }
-    defer { watching.cancel() }
-    var work = try await working.value
-    if follow {
-      Interruption.stopWatching()
-      try await work.catchUp()
-      try work.checkComplete()
-      var printer = Printer()
-      try printer.line(
-        "followed \(Figures.grouped(work.followed)) changes: everything up to etcd's revision "
-          + "\(work.revision) is here")
-      try printer.flush()
-    }
-    // For as long as their clients take to change over.
-    await leases.renew()
-    let missing = follow ? try await work.missing() : 0
-    guard missing == 0 else {
-      throw CommandFailure(
-        "etcd is \(missing) revisions ahead: something still writes there; stop it, and repeat this"
-      )
     }
   }
 }

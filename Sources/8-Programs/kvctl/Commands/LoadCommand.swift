@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import ClientProtocol
+internal import DataTransfer
 internal import JSONText
 internal import KeyValueClient
 
@@ -70,7 +70,7 @@ struct LoadCommand: AsyncParsableCommand {
       try TextInput(file, encoding: encoding),
       RecordOptions(format: format, separator: separator, hasHeader: header))
     Interruption.watch()
-    let sizes = try await sizes(client)
+    let sizes = try await RecordSizes.of(client)
     do throws(CommandFailure) {
       try source.check(sizes)
     } catch {
@@ -80,19 +80,9 @@ struct LoadCommand: AsyncParsableCommand {
     let start = ContinuousClock.now
     var loader = try Loader(
       client, source, inFlight: inFlight, cluster: try await client.status().cluster,
-      statePath: state, resuming: resuming)
+      statePath: state, resuming: resuming, monitor: TerminalMonitor())
     let result = try await loader.run()
     try print(result, seconds: (ContinuousClock.now - start) / .seconds(1))
-  }
-
-  /// What the cluster will take. One that does not say is asked with the records themselves.
-  private func sizes(_ client: KeyValueClient) async throws(ClientError) -> RecordSizes {
-    do throws(ClientError) {
-      let (key, value) = try await client.longestRecord()
-      return RecordSizes(keyBytes: key, valueBytes: value)
-    } catch  where error.code == .notFound || error.code == .internalError {
-      return RecordSizes()
-    }
   }
 
   private func print(_ result: Loader.Result, seconds: Double) throws(OutputFault) {
@@ -119,3 +109,7 @@ struct LoadCommand: AsyncParsableCommand {
     try printer.flush()
   }
 }
+
+extension RecordFormat: ExpressibleByArgument {}
+extension TableSeparator: ExpressibleByArgument {}
+extension TextEncoding: ExpressibleByArgument {}

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -29,7 +29,7 @@ struct MemberAdd: AsyncParsableCommand {
   func run() async throws {
     let usual: MemberAim = learner ? .learner : .voter
     let aim = replace.map { MemberAim.replacement(of: NodeID($0)) } ?? usual
-    try await Admission(node: NodeID(id), addresses: addresses, aim: aim)
+    try await Admission(node: NodeID(id), peer: addresses.peer, client: addresses.client, aim: aim)
       .run(connection, waiting, output.format)
   }
 }
@@ -51,7 +51,8 @@ struct MemberReplace: AsyncParsableCommand {
 
   func run() async throws {
     try await Admission(
-      node: NodeID(new), addresses: addresses, aim: .replacement(of: NodeID(old))
+      node: NodeID(new), peer: addresses.peer, client: addresses.client,
+      aim: .replacement(of: NodeID(old))
     ).run(connection, waiting, output.format)
   }
 }

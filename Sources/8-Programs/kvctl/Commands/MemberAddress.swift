@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -48,7 +48,7 @@ struct MemberAddress: AsyncParsableCommand {
       ClientConfiguration(toward: [endpoint], deadline: .seconds(1), replyTimeout: .seconds(1)))
     defer { there.close() }
     guard let found = try? await there.node() else { return }
-    if let refusal = Admission.refusal(
+    if let refusal = Admission.rejection(
       found, wanted: NodeID(id), in: try await client.status().cluster)
     {
       throw CommandFailure(refusal)

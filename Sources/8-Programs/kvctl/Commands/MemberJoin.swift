@@ -1,10 +1,9 @@
 internal import ArgumentParser
 internal import CProcess
 internal import Certificates
+internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import KeyValueClient
-internal import NodeConfig
-internal import RaftTypes
 
 struct MemberJoin: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -48,54 +47,18 @@ struct MemberJoin: AsyncParsableCommand {
     Interruption.watch()
     process_ignore_reload_signals()
     let directory = try Paths.absolute(place.data)
-    let node = try await enter(directory, token, issuer)
+    let node = try await Enrollment.prepareNode(
+      in: directory, with: token, from: issuer, host: host, ports: (clientPort, peerPort))
     try Dialing.encrypt(asNodeWillIn: node.data)
     var start = ClusterStart(try LocalCluster(directory: directory), kvnode: program)
     try await start.start([node])
-    let file = node.file
     do {
       try await start.waitUntilWaiting(node)
-      try await Admission(
-        node: NodeID(file.id),
-        addresses: MemberAddresses.parse(["--peer", "\(file.peer)", "--client", "\(file.client)"]),
-        aim: .voter
-      ).run(
-        ConnectionOptions.parse(["--endpoints", "\(issuer)"]), WaitingOptions.parse([]), .simple)
+      try await Admission.admit(node.file, ConnectionOptions.parse(["--endpoints", "\(issuer)"]))
     } catch {
       await start.undo()
       throw error
     }
     if !detach { try await start.stayInForeground(of: place.data) }
-  }
-
-  /// The node's directory, with its configuration and certificates. One that was made by the same
-  /// token is used again: the token itself is good for one use.
-  private func enter(
-    _ directory: String, _ token: JoinToken, _ issuer: Endpoint
-  ) async throws -> LocalCluster.Node {
-    for node in try LocalCluster(directory: directory).nodes {
-      guard try CertificateFolder(in: node.data).authority()?.fingerprint == token.fingerprint
-      else {
-        continue
-      }
-      return node
-    }
-    let host: String
-    if let named = self.host { host = named } else { host = try await OwnAddress.toward(issuer) }
-    try refuseTaken(directory)
-    let given = try await Enrollment.redeem(token)
-    let path = "\(directory)/n\(given.node)"
-    let file = NodeFile(given.node, on: host, clientPort: clientPort, peerPort: peerPort)
-    try given.write(for: file, in: path)
-    try ClusterCreation.write(file.text, to: "\(path)/\(NodeFile.name)")
-    return try LocalCluster(directory: directory).node(given.node)
-  }
-
-  private func refuseTaken(_ directory: String) throws(CommandFailure) {
-    guard try LocalNode.all(in: directory).isEmpty else {
-      throw CommandFailure(
-        "\(directory) holds a node of another cluster: name another directory with --data; the "
-          + "token was not used")
-    }
   }
 }

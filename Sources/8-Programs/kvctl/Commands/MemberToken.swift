@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import Certificates
+internal import ClusterAdmin
 internal import FoundationEssentials
 internal import KeyValueClient
 internal import RaftTypes

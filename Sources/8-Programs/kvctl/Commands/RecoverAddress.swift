@@ -1,8 +1,5 @@
 internal import ArgumentParser
-internal import KeyValueClient
-internal import PosixStorage
-internal import RaftTypes
-internal import WriteAheadLog
+internal import ClusterAdmin
 
 /// `recover address`: the way out when so many machines have other addresses that nobody can lead.
 struct RecoverAddress: ParsableCommand {
@@ -24,24 +21,7 @@ struct RecoverAddress: ParsableCommand {
   var members: String
 
   func run() throws {
-    let list = try MemberList(members)
-    let moved = MovedMembers(
-      list.members.map {
-        MemberPlace(
-          id: NodeID($0.id), peerAddress: $0.peer.description,
-          clientAddress: $0.client.description)
-      })
-    // All of them are looked at before the first is written.
-    let locks = try subject.directories.map(RecoverCommand.lock)
-    defer { withExtendedLifetime(locks) {} }
-    let nodes = try subject.directories.map { try Self.node(of: $0, in: list) }
-    for directory in subject.directories {
-      do throws(LogFault) {
-        try moved.write(PosixFileSystem(root: directory))
-      } catch {
-        throw CommandFailure("\(directory): \(error); repeat the command")
-      }
-    }
+    let nodes = try StoppedNodes.relocate(subject.directories, to: MemberList(members))
     var printer = Printer()
     for (directory, node) in zip(subject.directories, nodes) {
       try printer.line("\(directory): node \(node.id) knows where the members are")
@@ -52,19 +32,5 @@ struct RecoverAddress: ParsableCommand {
         """)
     }
     try printer.flush()
-  }
-
-  private static func node(
-    of directory: String, in list: MemberList
-  ) throws(CommandFailure) -> MemberList.Member {
-    let id = try PreparedEpoch.Place(reading: directory).node.number
-    guard let member = list.members.first(where: { $0.id == id }) else {
-      throw CommandFailure(
-        """
-        \(directory) is node \(id), which is not among --members: name all members, the unmoved too
-        """,
-        status: .usage)
-    }
-    return member
   }
 }

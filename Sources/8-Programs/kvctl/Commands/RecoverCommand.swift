@@ -1,11 +1,8 @@
 internal import ArgumentParser
 internal import ClientProtocol
-internal import ClusterBootstrap
-internal import Glibc
+internal import ClusterAdmin
 internal import KeyValueStore
-internal import PosixStorage
 internal import RaftTypes
-internal import WriteAheadLog
 
 struct RecoverCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -32,18 +29,6 @@ struct RecoverCommand: ParsableCommand {
     }
   }
 
-  /// A directory on which nothing runs meanwhile.
-  static func lock(_ directory: String) throws(CommandFailure) -> DirectoryLock {
-    guard access(directory, F_OK) == 0 else {
-      throw CommandFailure("\(directory) does not exist")
-    }
-    do throws(LockFault) {
-      return try DirectoryLock(directory: directory)
-    } catch {
-      throw CommandFailure("\(error): stop it first; nothing was changed")
-    }
-  }
-
   struct Plan: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Says what would be kept, and what may be lost. Changes nothing.")
@@ -52,33 +37,15 @@ struct RecoverCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() throws {
-      for directory in subject.directories { try Self.refuse(directory) }
+      for directory in subject.directories { try StoppedNodes.checkIsIdle(directory) }
       let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
-      let state = try RecoveredState(plan)
+      let state = try ReplayedState(plan)
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(plan.document(state))
       case .simple, .table: for line in plan.lines(state) { try printer.line(line) }
       }
       try printer.flush()
-    }
-
-    /// A directory that changes, or is about to.
-    private static func refuse(_ directory: String) throws(CommandFailure) {
-      if let holder = try LocalCluster.holder(of: directory) {
-        throw CommandFailure("\(directory) is in use by \(holder): stop it first")
-      }
-      let change: EpochChange<PosixFileSystem>?
-      do throws(LogFault) {
-        change = try EpochChange.found(on: PosixFileSystem(root: directory, access: .readOnly))
-      } catch {
-        throw CommandFailure("\(directory): \(error)")
-      }
-      if let change {
-        throw CommandFailure(
-          "\(directory)/\(change.prepared) waits to take its place, since an apply that was "
-            + "interrupted: repeat that command")
-      }
     }
   }
 
@@ -103,17 +70,17 @@ struct RecoverCommand: ParsableCommand {
 
     func run() throws {
       let kept = try NodeList.parse(keepNode, option: "--keep-node")
-      let locks = try subject.directories.map(RecoverCommand.lock)
+      let locks = try subject.directories.map(StoppedNodes.lock)
       defer { withExtendedLifetime(locks) {} }
-      let places = try subject.directories.map(PreparedEpoch.Place.init(reading:))
+      let places = try subject.directories.map(PreparedEpoch.Directory.init(reading:))
       var printer = Printer()
-      switch try PreparedEpoch.judge(places) {
+      switch try PreparedEpoch.decide(places) {
       case .finish(let directories):
         try directories.forEach(RecoveryApplication.finish)
         try printer.line("finished what an earlier apply began in \(directories.count) directories")
       case .anew:
         let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
-        let state = try RecoveredState(plan)
+        let state = try ReplayedState(plan)
         let application = try RecoveryApplication(plan, state, keeping: kept)
         for line in plan.lines(state, withNext: false) { try printer.line(line) }
         try printer.flush()

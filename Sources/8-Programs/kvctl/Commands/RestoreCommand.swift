@@ -1,12 +1,9 @@
 internal import ArgumentParser
 internal import Backups
 internal import ClientProtocol
-internal import Glibc
-internal import KeyValueClient
+internal import ClusterAdmin
+internal import DataTransfer
 internal import KeyValueStore
-internal import PosixStorage
-internal import RaftTypes
-internal import WriteAheadLog
 
 struct RestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -33,8 +30,6 @@ struct RestoreCommand: AsyncParsableCommand {
   @Flag(help: "With --prefix: only print what would be done.")
   var dryRun = false
   @OptionGroup var connection: ConnectionOptions
-
-  private typealias Reader = BackupReader<PosixFileSystem>
 
   func validate() throws {
     guard file == nil || prefix == nil else {
@@ -78,7 +73,8 @@ struct RestoreCommand: AsyncParsableCommand {
   /// A function of its own, so that the state is freed before the file is decoded again.
   private func write(to destination: Destination) async throws -> (SnapshotTarget, String) {
     let state = try await completeState()
-    let target = try SnapshotTarget(destination, holding: state.store.view(), state.descriptor)
+    let target = try SnapshotTarget(
+      destination, holding: state.store.view(), state.descriptor, monitor: TerminalMonitor())
     return (target, summary(of: state.store))
   }
 
@@ -87,83 +83,15 @@ struct RestoreCommand: AsyncParsableCommand {
       + "hash \(Figures.hash(store.stateHash)), as of \(store.appliedTime.utc)"
   }
 
-  /// The requested state; throws if the backups do not reach its time.
-  private func completeState() async throws -> Reader.State {
-    let state = try await read()
-    guard let known = state.completeUntil else { return state }
-    let missing = state.missingUntil.map { "the files from then to \($0.utc) are missing" }
-    let epoch = state.hasLaterEpoch ? " of epoch \(state.descriptor.cluster.epoch)" : ""
-    let end = "the backups\(epoch) end at \(known.utc)"
-    guard let at else {
-      guard let missing else { return state }
-      throw CommandFailure(
-        "\(end): \(missing). Add them, or accept the loss with --at '\(known.utc)' (with "
-          + "--prefix, an earlier time); nothing was changed")
-    }
-    // Their last second is known in part: enough to look at, not enough to overwrite keys with.
-    guard prefix == nil, at.time.second == known.second else {
-      let cause = missing ?? "nothing in \(directory) shows that they ran after that"
-      let newest = missing == nil ? ", or leave out --at for the newest state" : ""
-      throw CommandFailure("\(end): \(cause). Choose an earlier time\(newest); nothing was changed")
-    }
-    Terminal.complain("\(end): later writes are not in them")
-    return state
-  }
-
-  private func read() async throws -> Reader.State {
-    guard FileKind.of(directory) == .directory else {
-      throw CommandFailure(
-        "\(directory) is no directory; a single snapshot is for kvctl snapshot restore",
-        status: .usage)
-    }
-    let reader = try await open()
-    do throws(Reader.Fault) {
-      return try reader.state(at: at?.time) { name in
-        let store = try? SnapshotSource("\(directory)/\(name)").load()
-        if store == nil { Terminal.complain("\(name) is damaged, and is passed over") }
-        return store
-      }
-    } catch {
-      throw CommandFailure(sentence(error))
-    }
-  }
-
-  /// Lists the directory. A node that runs has not written its last seconds yet; if those are
-  /// requested, waits for its next heartbeat.
-  private func open() async throws -> Reader {
-    let files = PosixFileSystem(root: directory, access: .readOnly)
-    var reader = try Reader(files)
-    guard let at else { return reader }
-    let deadline = min(time_t(clamping: at.time.second), time(nil)) + Backups.Limits.logSeconds + 3
-    var isWaiting = false
-    while reader.lastHeartbeat?.second ?? 0 <= at.time.second, time(nil) < deadline {
-      if !isWaiting { Terminal.complain("waiting for the node to back up \(at.time.utc)") }
-      isWaiting = true
-      try await Task.sleep(for: .milliseconds(500))
-      reader = try Reader(files)
-    }
-    return reader
-  }
-
-  private func sentence(_ fault: Reader.Fault) -> String {
-    switch fault {
-    case .empty: "\(directory) has no snapshot that can be read: name the directory of backup.to"
-    case .severalClusters:
-      "\(directory) has backups of several clusters, as the second part of each name says: move "
-        + "those of one to a directory of their own"
-    case .tooEarly(let oldest): "the backups begin at \(oldest.utc): choose a later time"
-    case .gap(let after, let until):
-      "the backups have a gap from \(after.utc) \(until.map { "to \($0.utc)" } ?? "on"): choose "
-        + "another time with --at, or add another node's files"
-    case .damaged(let name):
-      "\(name) is damaged, or of a newer version: take another copy of it, or choose another time"
-    }
+  private func completeState() async throws -> BackupDirectory.State {
+    try await BackupDirectory(directory, at: at?.time, monitor: TerminalMonitor())
+      .state(overwritesKeys: prefix != nil)
   }
 
   private func putBack(_ range: KeyRange, from store: Store) async throws -> String {
     var query = RangeQuery(range: range, limit: 1000)
     var page: ArraySlice<KeyValue> = []
-    var work = Reversion(try connection.client(), isRehearsal: dryRun)
+    var work = Reversion(try connection.client(), isDryRun: dryRun)
     try await work.run(range) {
       if page.isEmpty {
         page = try store.read(query).items[...]
@@ -173,8 +101,4 @@ struct RestoreCommand: AsyncParsableCommand {
     }
     return work.summary
   }
-}
-
-extension LogTime {
-  fileprivate var second: UInt64 { milliseconds / 1000 }
 }

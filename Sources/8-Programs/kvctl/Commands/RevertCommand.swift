@@ -1,7 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import DataTransfer
 internal import KeyValueClient
-internal import RaftTypes
 
 struct RevertCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -42,7 +42,7 @@ struct RevertCommand: AsyncParsableCommand {
     if let at { past = try await client.moment(at: at.time).revision }
     let range = KeyRange.prefix(prefix.bytes)
     var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
-    var work = Reversion(client, isRehearsal: dryRun)
+    var work = Reversion(client, isDryRun: dryRun)
     try await work.run(range) { try await before.next() }
     guard !dryRun else { return }
     var printer = Printer()

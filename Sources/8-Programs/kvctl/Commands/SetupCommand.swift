@@ -1,13 +1,11 @@
 internal import ArgumentParser
 internal import Certificates
+internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import FoundationEssentials
-internal import Glibc
 internal import KeyValueClient
-internal import LinuxNetwork
 internal import NetworkTypes
 internal import NodeConfig
-internal import RaftTypes
 
 /// From an installed package to a node that serves.
 struct SetupCommand: AsyncParsableCommand {
@@ -57,31 +55,24 @@ struct SetupCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let directory = try Paths.absolute(data)
-    try ClusterCreation.finishInterrupted(directory)
-    if case .occupied(let full, _) = try ClusterCreation.survey(directory) {
-      throw CommandFailure(
-        "\(directory) has the data of a node already (\(full.joined(separator: ", "))): let "
-          + "node.data in \(config) name it, and start it with 'systemctl start "
-          + "\(ServiceManager.unit)'; nothing was changed")
+    let setup = try MachineSetup(
+      configuration: config, data: data, client: client,
+      peer: HostPort(host: host, port: peerPort), vip: vip)
+    guard let join else { return try await create(setup) }
+    if let token = JoinToken(join) {
+      let file = try await setup.prepareJoin(with: token)
+      try Dialing.encrypt(asNodeWillIn: "\(setup.directory)/n\(file.id)")
+      return try await admit(file, setup, ConnectionOptions.parse(["--endpoints", token.place]))
     }
-    guard let join else { return try await begin(in: directory) }
-    if let token = JoinToken(join) { return try await enter(with: token, in: directory) }
-    // What joins is named by where it is: one port is usual.
-    let place = Endpoint(join) ?? Endpoint(host: join, port: 7379)
-    try await enter(ConnectionOptions.parse(["--endpoints", "\(place)"]), in: directory)
+    let member = Endpoint(join) ?? Endpoint(host: join, port: 7379)
+    let connection = try ConnectionOptions.parse(["--endpoints", "\(member)"])
+    try await admit(setup.prepareJoin(through: connection.client()), setup, connection)
   }
 
-  private func begin(in directory: String) async throws {
-    let file = file(1, in: directory)
-    let text = try revised(file)
-    // The cluster first: a configuration alone would make this machine wait for one.
-    try ClusterCreation(
-      directory: directory, nodes: [file], authority: plain ? nil : try .made(),
-      authentication: plain ? .disabled : .generatedPassword
-    ).run()
-    try ClusterCreation.write(text, to: config)
-    try await start(file)
+  private func create(_ setup: MachineSetup) async throws {
+    let directory = setup.directory
+    try setup.createCluster(isSecure: !plain)
+    try await setup.startService(monitor: TerminalMonitor())
     let folder = CertificateFolder(in: "\(directory)/n1")
     let entries =
       try plain
@@ -93,112 +84,15 @@ struct SetupCommand: AsyncParsableCommand {
     try say(["each works once, within an hour; kvctl member token --data \(directory) makes more"])
   }
 
-  /// The token says which node this one becomes. A setup that was interrupted is repeated with
-  /// another token for the same number.
-  private func enter(with token: JoinToken, in directory: String) async throws {
-    // What is wrong here must not cost the token.
-    _ = try revised(file(1, in: directory))
-    let given = try await Enrollment.redeem(token)
-    let file = file(given.node, in: directory)
-    let text = try revised(file)
-    try given.write(for: file, in: "\(directory)/n\(file.id)")
-    try ClusterCreation.write(text, to: config)
-    try Dialing.encrypt(asNodeWillIn: "\(directory)/n\(file.id)")
-    try await start(file)
-    try await admit(file, ConnectionOptions.parse(["--endpoints", token.place]))
-  }
-
-  private func enter(_ connection: ConnectionOptions, in directory: String) async throws {
-    let members = try await connection.client().members().members
-    // A setup that was interrupted is repeated, and the node keeps the number that it began with.
-    let own = members.first { $0.clientAddress == "\(client)" }
-    let next = (members.map(\.id.number).max() ?? 0) + 1
-    let file = file(own?.id.number ?? next, in: directory)
-    try ClusterCreation.write(try revised(file), to: config)
-    try await start(file)
-    try await admit(file, connection)
-  }
-
-  private func admit(_ file: NodeFile, _ connection: ConnectionOptions) async throws {
-    try await waitForAnswer(at: Endpoint(file.client))
-    try await Admission(
-      node: NodeID(file.id),
-      addresses: MemberAddresses.parse(["--peer", "\(file.peer)", "--client", "\(file.client)"]),
-      aim: .voter
-    ).run(connection, WaitingOptions.parse([]), .simple)
+  private func admit(
+    _ file: NodeFile, _ setup: MachineSetup, _ connection: ConnectionOptions
+  ) async throws {
+    try await setup.startService(monitor: TerminalMonitor())
+    try await setup.waitForResponse(connect: Dialing.client)
+    try await Admission.admit(file, connection)
   }
 
   private var client: HostPort { HostPort(host: host, port: clientPort) }
-
-  private func file(_ id: UInt64, in directory: String) -> NodeFile {
-    NodeFile(
-      id: id, data: "\(directory)/n\(id)", client: client,
-      peer: HostPort(host: host, port: peerPort), virtualAddress: nil)
-  }
-
-  private func revised(_ file: NodeFile) throws(CommandFailure) -> String {
-    guard access(config, F_OK) == 0 else {
-      throw CommandFailure(
-        "there is no \(config): install the package, or copy its node.yaml there", status: .usage)
-    }
-    guard let revised = file.applied(to: try LocalCluster.configuration(at: config)) else {
-      throw CommandFailure(
-        "\(config) needs a line each for node.id, node.data, listen.client and listen.peer: add "
-          + "what is missing, with any value; nothing was changed", status: .usage)
-    }
-    let text = revised.text + (try addressSection(beside: revised))
-    guard (try? ConfigurationFile(text: text)) != nil else {
-      throw CommandFailure(
-        "cannot append a vip section to \(config): add it yourself and leave --vip out; nothing "
-          + "was changed", status: .usage)
-    }
-    return text
-  }
-
-  /// What `--vip` adds to a configuration.
-  private func addressSection(beside file: ConfigurationFile) throws(CommandFailure) -> String {
-    guard let vip else { return "" }
-    guard let address = IPAddress(vip), address != IPAddress(host),
-      let interface = HostInterface.reaching(address)
-    else {
-      throw CommandFailure(
-        "--vip must be a free address in one of this machine's networks, without port or length; "
-          + "nothing was changed", status: .usage)
-    }
-    let section = """
-
-      vip:
-        mode: interface
-        address: "\(address)"
-        interface: "\(interface)"
-
-      """
-    if file.text.hasSuffix(section) { return "" }
-    guard !file.hasSection("vip") else {
-      throw CommandFailure(
-        "\(config) has a section vip already: leave --vip out; nothing was changed", status: .usage)
-    }
-    return section
-  }
-
-  private func start(_ file: NodeFile) async throws {
-    if ServiceManager.isPresent { return try await ServiceManager.startNode() }
-    Terminal.complain("no systemd runs here: start the node with  kvnode --config \(config)")
-  }
-
-  private func waitForAnswer(at place: Endpoint) async throws(CommandFailure) {
-    let client = KeyValueClient(ClientConfiguration(toward: [place], deadline: .seconds(1)))
-    defer { client.close() }
-    let end = ContinuousClock.now + ClusterStart.patience
-    while (try? await client.node()) == nil {
-      guard ContinuousClock.now < end else {
-        throw CommandFailure(
-          "the node does not answer at \(place): see journalctl -u \(ServiceManager.unit), and "
-            + "repeat the command", status: .unavailable)
-      }
-      try? await Task.sleep(for: .milliseconds(100))
-    }
-  }
 
   private func say(_ lines: [String]) throws {
     var printer = Printer()

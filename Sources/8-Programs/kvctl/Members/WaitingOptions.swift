@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -15,7 +16,8 @@ struct WaitingOptions: ParsableArguments {
     _ node: NodeID, as goal: Standing, _ client: KeyValueClient, _ format: OutputFormat
   ) async throws {
     if !noWait {
-      var arrival = MemberArrival(node: node, goal: goal)
+      Interruption.watch()
+      var arrival = MemberArrival(node: node, goal: goal, monitor: TerminalMonitor())
       try await arrival.watch(client, until: .now + patience.duration)
     }
     if format == .json {

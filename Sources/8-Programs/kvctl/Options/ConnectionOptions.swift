@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import Determinism
 internal import KeyValueClient
 internal import NetworkTypes

@@ -1,4 +1,5 @@
 internal import Certificates
+internal import ClusterAdmin
 internal import FoundationEssentials
 internal import Glibc
 internal import KeyValueClient
@@ -20,6 +21,10 @@ enum Dialing {
 
   static var settings: ClientEncryption {
     encryption.withLock { $0 }?.current() ?? ClientEncryption()
+  }
+
+  static let client = ClientFactory { endpoint, deadline in
+    KeyValueClient(ClientConfiguration(toward: [endpoint], deadline: deadline))
   }
 
   /// The same endpoints, encrypted if this process encrypts.

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueStore
 internal import RaftTypes
@@ -6,7 +7,7 @@ internal import WriteAheadLog
 
 extension RecoveryPlan {
   /// The plan for programs: one JSON object.
-  func document(_ state: RecoveredState) -> [UInt8] {
+  func document(_ state: ReplayedState) -> [UInt8] {
     var json = JSONWriter()
     json.beginObject()
     json.member("cluster", String(cluster.number, radix: 16))

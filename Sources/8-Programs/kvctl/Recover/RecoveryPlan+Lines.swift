@@ -1,6 +1,8 @@
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import Determinism
 internal import KeyValueStore
+internal import NodeConfig
 internal import RaftTypes
 internal import WriteAheadLog
 
@@ -8,7 +10,7 @@ extension RecoveryPlan {
   /// The plan for people.
   ///
   /// - Parameter withNext: whether it says what to do.
-  func lines(_ state: RecoveredState, withNext: Bool = true) -> [String] {
+  func lines(_ state: ReplayedState, withNext: Bool = true) -> [String] {
     let joint = membership.isJoint ? ", in a change of membership" : ""
     var lines = [
       "cluster \(String(cluster.number, radix: 16)), epoch \(cluster.epoch); voters "
@@ -61,6 +63,16 @@ extension RecoveryPlan {
       "           if they are gone for good: kvctl recover apply "
         + "\(copies.map(\.directory).joined(separator: " ")) writes epoch \(nextCluster.epoch)",
     ]
+  }
+
+  var addressLines: [String] {
+    moved.map { member, file in
+      Terminal.styled(
+        """
+        moved      node \(member.id.number) listens at \(file.peer), and the others look for it at \
+        \(member.peerAddress)
+        """, .red)
+    }
   }
 
   private var table: Table {

@@ -1,8 +1,7 @@
 internal import ArgumentParser
-internal import Glibc
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import KeyValueStore
-internal import RaftTypes
 
 struct SnapshotRestore: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -57,9 +56,9 @@ struct SnapshotRestore: ParsableCommand {
   }
 
   func run() throws {
-    let source = try SnapshotSource(file)
+    let source = try SnapshotSource(file, monitor: TerminalMonitor())
     let list = try MemberList(members)
-    let id = try chosenID()
+    let id = try RestoreID.validOrNew(restoreId)
     let plan = try RestorePlan(
       source.descriptor, list, id, as: newCluster ? .new : .later(epoch: epoch))
     let restoration = try Restoration(source, plan, id)
@@ -86,24 +85,6 @@ struct SnapshotRestore: ParsableCommand {
     Terminal.complain(
       "users must sign in as before, but connections are plain: once it runs, encrypt it with "
         + "kvctl cluster secure --data \(data) --user root")
-  }
-
-  private func chosenID() throws(CommandFailure) -> RestoreID {
-    let now = UInt32(clamping: time(nil))
-    guard let restoreId else {
-      return RestoreID(second: now, chance: .random(in: .min ... .max))
-    }
-    guard let id = RestoreID(restoreId) else {
-      throw CommandFailure(
-        "--restore-id is as the command for the first node printed it", status: .usage)
-    }
-    guard id.isFresh(at: now) else {
-      throw CommandFailure(
-        "--restore-id \(restoreId) is older than a day: a node that lost its disk since is "
-          + "replaced with kvctl member replace; to restore the whole cluster, begin with its "
-          + "first node, without --restore-id")
-    }
-    return id
   }
 
   private func command(for other: UInt64, _ id: RestoreID, _ list: MemberList) -> String {

@@ -1,8 +1,7 @@
 internal import ArgumentParser
-internal import ClientProtocol
+internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
-internal import RaftTypes
 
 struct SnapshotSave: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -33,7 +32,9 @@ struct SnapshotSave: AsyncParsableCommand {
     let destination = try file.map { path throws(CommandFailure) in try Destination(path) }
     // Not earlier: opening a FIFO waits for its reader, and Ctrl-C must end that.
     Interruption.watch()
-    let target = try destination.map { place throws(CommandFailure) in try SnapshotTarget(place) }
+    let target = try destination.map { place throws(CommandFailure) in
+      try SnapshotTarget(place, monitor: TerminalMonitor())
+    }
     do {
       try await save(to: target, from: endpoints)
     } catch {
@@ -47,24 +48,26 @@ struct SnapshotSave: AsyncParsableCommand {
     let reply = min(timeout.duration, .seconds(100))
     let client = KeyValueClient(
       ClientConfiguration(toward: endpoints, deadline: reply, replyTimeout: reply))
-    let (wish, bytes) = try await SnapshotWish.made(by: client, within: timeout.duration)
-    guard let target else { return try tell(wish, bytes) }
+    let (request, bytes) = try await SnapshotRequest.made(
+      by: client, within: timeout.duration, monitor: TerminalMonitor())
+    guard let target else { return try tell(request, bytes) }
     // All nodes have the snapshot, or will in a moment.
-    let patience = min(timeout.duration, .milliseconds(1500))
-    let sources = try await ClusterView.gather(endpoints, timeout: patience)
-      .endpoints(within: patience)
+    let probeTimeout = min(timeout.duration, .milliseconds(1500))
+    let sources = try await ClusterView.gather(endpoints, timeout: probeTimeout)
+      .endpoints(within: probeTimeout)
     let start = ContinuousClock.now
     var download = SnapshotDownload(
-      client, wish, from: sources, to: target, patience: min(timeout.duration, .seconds(60)))
+      client, request, from: sources, to: target, timeout: min(timeout.duration, .seconds(60)),
+      monitor: TerminalMonitor())
     try await download.run()
     let saved = try target.finish()
     let seconds = (ContinuousClock.now - start) / .seconds(1)
     try target.destination.report([summary(of: saved, seconds: seconds)])
   }
 
-  private func tell(_ wish: SnapshotWish, _ bytes: UInt64?) throws(OutputFault) {
+  private func tell(_ request: SnapshotRequest, _ bytes: UInt64?) throws(OutputFault) {
     let (term, index): (UInt64?, UInt64) =
-      switch wish {
+      switch request {
       case .exactly(let position): (position.term.number, position.index.number)
       case .newest(let index): (nil, index.number)
       }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import Determinism
 internal import JSONText
 internal import KeyValueStore
@@ -19,7 +20,7 @@ struct SnapshotVerify: ParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() throws {
-    let source = try SnapshotSource(file)
+    let source = try SnapshotSource(file, monitor: TerminalMonitor())
     let store: Store
     do throws(LogFault) {
       try source.check()
