@@ -3,12 +3,12 @@ public import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// The one place where it is decided what a caller may do: of writes while they are applied, of
-/// reads on the state that they read (pitfall 59).
+/// Decides what a user may do: for a write when it is applied, for a read on the state that it reads
+/// (pitfall 59).
 ///
-/// What counts is what a request could touch, not what it happens to find: every key of a range,
-/// both branches of a transaction. So a refusal tells nothing of the keys.
-struct Judge {
+/// It checks what a request could touch, not what it finds: every key of a range, both branches of
+/// a transaction. So a rejection reveals nothing about the keys.
+struct Authorizer {
   let state: StoreView
   private let reads: [Coverage]
   private let writes: [Coverage]
@@ -22,15 +22,6 @@ struct Judge {
 
   func read(_ range: KeyRange) throws(StoreRefusal) {
     guard reads.cover(range) else { throw .forbidden(.read) }
-  }
-
-  func write(_ range: KeyRange) throws(StoreRefusal) {
-    guard writes.cover(range) else { throw .forbidden(.write) }
-  }
-
-  /// Whoever touches a lease touches the keys that live with it.
-  func write(_ lease: LeaseID) throws(StoreRefusal) {
-    guard hasAllKeys(of: lease, writes) else { throw .forbidden(.write) }
   }
 
   func read(_ lease: LeaseID) throws(StoreRefusal) {
@@ -51,52 +42,25 @@ struct Judge {
 
   func check(_ command: Command) throws(StoreRefusal) {
     if let lock = command.lock { try read(lock.places) }
-    switch command.operation {
-    case .put(let put), .putFor(let put, _): try check(put)
-    case .delete(let delete): try check(delete)
-    case .transaction(let transaction): try check(transaction)
-    case .lease(let operation): try check(operation)
-    case .add(let addition):
-      try read(.key(addition.key))
-      try write(.key(addition.key))
+    var missing: Right?
+    _ = command.operation.hasAccess { access in
+      missing = missingPermission(for: access)
+      return missing != nil
+    }
+    if let missing { throw .forbidden(missing) }
+  }
+
+  private func missingPermission(for access: Command.Operation.Access) -> Right? {
+    switch access {
+    case .read(let range): return reads.cover(range) ? nil : .read
+    case .put(let key): return writes.cover(.key(key)) ? nil : .write
+    case .delete(let range): return writes.cover(range) ? nil : .write
+    case .lease(let lease): return hasAllKeys(of: lease, writes) ? nil : .write
     case .release(let lock):
-      try write(lock.places)
-      if let place = state.place(of: lock), place.info.hasLease { try write(LeaseID(place.lease)) }
-    // They belong to who made them, which is seen where they are looked up.
-    case .session, .settle, Command.Operation.timePasses: break
-    case .compact, .raiseRevision, .service, .rights: throw .forbidden(.everything)
-    }
-  }
-
-  private func check(_ put: Put) throws(StoreRefusal) {
-    try write(.key(put.key))
-    if put.wantsPrevious { try read(.key(put.key)) }
-    if let lease = put.lease { try write(lease) }
-  }
-
-  private func check(_ delete: Delete) throws(StoreRefusal) {
-    try write(delete.range)
-    if delete.wantsPrevious { try read(delete.range) }
-  }
-
-  private func check(_ transaction: Transaction) throws(StoreRefusal) {
-    for comparison in transaction.compare { try read(comparison.range) }
-    for step in transaction.success + transaction.failure {
-      switch step {
-      case .put(let put): try check(put)
-      case .delete(let delete): try check(delete)
-      case .range(let query): try read(query.range)
-      case .transaction(let inner): try check(inner)
-      }
-    }
-  }
-
-  private func check(_ operation: LeaseOperation) throws(StoreRefusal) {
-    switch operation {
-    case .grant: break
-    case .renew(let leases): for lease in leases { try write(lease) }
-    case .revoke(let lease): try write(lease)
-    case .pass: throw .forbidden(.everything)
+      guard writes.cover(lock.places) else { return .write }
+      guard let holder = state.place(of: lock), holder.info.hasLease else { return nil }
+      return missingPermission(for: .lease(LeaseID(holder.lease)))
+    case .cluster: return .everything
     }
   }
 
@@ -107,7 +71,7 @@ struct Judge {
     case .read(let query, _), .awaitChange(let query, _): try read(query.range)
     case .watch(let query): try read(query.range)
     case .examine(let question, _): try check(question)
-    // Judged when it is applied.
+    // Authorizerd when it is applied.
     case .write: break
     case .clusterStatus, .membership, .services(.overview): break
     case .transferLeadership, .takeSnapshot, .changeMembership, .raiseLevel, .services(.report):
@@ -130,20 +94,20 @@ struct Judge {
 
 extension StoreView {
   /// - Returns: nil when the caller may do everything.
-  private func judge(for caller: Caller?) throws(StoreRefusal) -> Judge? {
+  private func authorizer(for caller: Caller?) throws(StoreRefusal) -> Authorizer? {
     guard rights.isEnabled else { return nil }
     guard let caller else { throw .notSignedIn }
     guard case .user(let name, let password) = caller else { return nil }
     guard let user = rights.users[name], password == 0 || password == user.number else {
       throw .signInAgain
     }
-    return user.roles.contains(RightsChange.root) ? nil : Judge(self, user)
+    return user.roles.contains(RightsChange.root) ? nil : Authorizer(self, user)
   }
 
   /// Why the caller of a command may not have it done; nil: he may.
   func refusal(of command: Command) -> StoreRefusal? {
     do throws(StoreRefusal) {
-      try judge(for: command.caller)?.check(command)
+      try authorizer(for: command.caller)?.check(command)
       return nil
     } catch {
       return error
@@ -153,7 +117,7 @@ extension StoreView {
   /// Why `caller` may not ask this of the present state; nil: he may.
   func refusal(of request: ClientRequest, by caller: Caller?) -> StoreRefusal? {
     do throws(StoreRefusal) {
-      try judge(for: caller)?.check(request)
+      try authorizer(for: caller)?.check(request)
       return nil
     } catch {
       return error
