@@ -1,5 +1,6 @@
 package import BinaryCodec
-package import ClientProtocol
+internal import ClientProtocol
+package import ClientServices
 import EtcdAPI
 package import HTTPAPI
 import KeyValueStore
@@ -24,9 +25,9 @@ extension ClientGateway: EtcdPort {
 
 extension EtcdServer: DocumentAPI {
   package func answer(
-    _ place: String, _ body: Bytes, _ proof: Proof?
+    _ place: String, _ body: Bytes, _ credential: Credential?
   ) -> (any DocumentSource)? {
-    begin(place, body, proof).map { EtcdDocuments($0) }
+    begin(place, body, credential).map { EtcdDocuments($0) }
   }
 
   package func describe(_ subject: DocumentSubject) -> (status: Int, document: Bytes) {

@@ -1,4 +1,5 @@
 import ClientProtocol
+internal import ClientServices
 import HTTPAPI
 import KeyValueStore
 import NodeRuntime
@@ -10,7 +11,7 @@ import Replica
 extension ClientGateway {
   func writeMetrics(to page: inout MetricsPage) {
     ProcessFacts.write(to: &page)
-    Heap.write(to: &page)
+    processMetrics?(&page)
     guard let loop = replica else { return }
     loop.turnTimes.write(
       "quoin_loop_turn_seconds", "Length of the replica loop's turns.", to: &page)
@@ -31,6 +32,13 @@ extension ClientGateway {
       "quoin_certificate_end_timestamp_seconds",
       "When the first certificate that this node needs ends, since 1970; 0: it has none.",
       security?.end ?? 0)
+    page.gauge(
+      "quoin_requests_open",
+      "Streams, lock waiters and multi-step requests in progress, including their cleanup.",
+      Double(services?.openContexts ?? 0))
+    page.gauge(
+      "quoin_watches", "Open watches and waits for a change.",
+      Double(max(followed.count, loop.replica.watchCount)))
     write(loop.replica, to: &page)
   }
 

@@ -1,4 +1,5 @@
 import ClientProtocol
+internal import ClientServices
 import Determinism
 import Glibc
 import HTTPAPI
@@ -11,8 +12,8 @@ import RaftCore
 import RaftTypes
 import Replica
 
-/// Between the HTTP interface and the replica loop: remembers who asked. On their event loop.
-final class ClientGateway: RequestPort {
+/// Between the services and the replica loop: routes responses back. On their event loop.
+final class ClientGateway: CallPort, RequestPort {
   weak var replica: ReplicaLoop<PosixFileSystem, PeerHub>?
   /// How the node would hold the cluster's address.
   var address: (any NodeAddress)?
@@ -25,15 +26,13 @@ final class ClientGateway: RequestPort {
   /// Nil: this node makes none.
   var backups: NodeBackups?
   var security: NodeSecurity?
-  /// Nil: nobody wants to know who changes what.
-  var audit: AuditLog?
+  weak var services: Services?
+  var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
   private var askers = AskerTable()
-  private var followed: [UInt64: FollowedCall] = [:]
+  private(set) var followed: [UInt64: FollowedCall] = [:]
   private var lastTag: UInt64 = 0
 
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
-    var receiver = receiver
-    if let audit { receiver = AuditedReceiver(call, receiver, audit) }
     replica?.offer(.call(call, tag: askers.admit(receiver, tag: tag)))
   }
 
@@ -44,7 +43,6 @@ final class ClientGateway: RequestPort {
 
   func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
     lastTag += 1
-    let subscriber = audit.map { AuditedSubscriber(call, subscriber, $0) } ?? subscriber
     let followed = FollowedCall(lastTag, for: subscriber, at: self)
     self.followed[lastTag] = followed
     replica?.offer(.subscribe(call, tag: lastTag))

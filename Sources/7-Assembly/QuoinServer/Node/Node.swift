@@ -1,10 +1,12 @@
 import ClientProtocol
+internal import ClientServices
 import Determinism
 import EtcdAPI
 import Glibc
 import HTTPAPI
 import KeyValueStore
 import Logging
+internal import LoopEnvironment
 import NIOCore
 import NodeRuntime
 import PeerProtocol
@@ -36,7 +38,8 @@ final class Node: RunningNode {
   private var nextLook: Scheduled<Void>?
   private let relocation: Relocation?
   private let security: NodeSecurity
-  private let door: NodeDoor
+  private let authentication: AuthenticationState
+  private let audit: AuditLog?
 
   init(
     _ configuration: NodeConfiguration, _ disk: RecoveredDisk, on loop: any EventLoop,
@@ -70,10 +73,14 @@ final class Node: RunningNode {
       seed: random.next(), logger: log)
     for place in disk.moved?.places ?? [] { hub.moved[place.id] = place.peerAddress }
     gateway = ClientGateway()
-    door = NodeDoor(disk.store.rights, directory: disk.files.root, on: loop, log: log)
+    let requests = Services(port: gateway, environment: EventLoopEnvironment(loop))
+    audit = configuration.auditFile.map { AuditLog($0, log: log) }
+    authentication = AuthenticationState(
+      disk.store.rights, for: requests, directory: disk.files.root, on: loop, log: log)
     server = HTTPServer(
-      on: loop, port: gateway, limits: .ofThisProcess, names: configuration.names, door: door.door)
-    etcd = EtcdServer(on: loop, port: gateway, door: door.door)
+      on: loop, port: gateway, services: requests, limits: .ofThisProcess,
+      names: configuration.names)
+    etcd = EtcdServer(on: loop, port: gateway, services: requests)
     server.serveHTTP2 = etcd.serve
     security.secure(hub, server)
     server.documents = etcd
@@ -93,7 +100,6 @@ final class Node: RunningNode {
       ServiceHost(setting) { [weak turns] in turns?.offer($0) }
     }
     replica.services = services
-    replica.followRights = { [door] in door.follow($0) }
     target.value = replica
     gateway.replica = replica
     relocation = disk.moved.map { [gateway] in
@@ -116,8 +122,10 @@ final class Node: RunningNode {
       replica.didQuarantine = backups.distrust
       gateway.backups = backups
     }
-    gateway.audit = configuration.auditFile.map { AuditLog($0, log: log) }
-    door.door.refused = { [gateway] user, deed, error in gateway.audit?.note(user, deed, error) }
+    server.services.audit = audit
+    gateway.services = server.services
+    gateway.processMetrics = configuration.processMetrics
+    replica.followRights = authentication.update
     gateway.directory = disk.files.root
     address.offer = { [weak replica] in replica?.offer($0) }
     replica.delegate = self
@@ -130,7 +138,7 @@ final class Node: RunningNode {
     }.map {
       for position in self.damaged.prefix(1) { self.replica.offer(.snapshotDamaged(position)) }
       self.replica.start()
-      self.door.start(self.gateway)
+      self.authentication.start()
       self.watchMemory()
       self.gateway.backups?.tick()
       self.snapshots.startScrubbing()
@@ -173,8 +181,7 @@ final class Node: RunningNode {
     relocation?.stop()
     address.stop()
     etcd.drain()
-    door.stop()
-    gateway.audit?.stop()
+    authentication.stop()
     services?.stop()
     return server.drain(within: .seconds(1)).assumeIsolated().flatMap {
       self.hub.close()
@@ -186,6 +193,7 @@ final class Node: RunningNode {
       let last = self.replica.replica.lastSnapshot
       let snapshots = self.snapshots
       self.scans.stop()
+      self.audit?.stop()
       self.storage.stop { snapshots.stop(writing: last) { written.succeed() } }
       return written.futureResult.flatMap { backedUp }
     }.nonisolated()

@@ -1,5 +1,7 @@
 import Backups
 import ClientProtocol
+internal import ClientServices
+internal import Determinism
 import EntryFormat
 import KeyValueStore
 import Logging
@@ -133,17 +135,14 @@ final class NodeBackups {
   /// tells them apart.
   private func confirm() {
     secondsUnconfirmed += 1
-    guard !isConfirming, let gateway else { return }
+    guard !isConfirming, let services = gateway?.services else { return }
     isConfirming = true
     let begun = BackupBatch.wallClock
-    let call = ClientCall(
-      .examine(.revision(at: .zero), .linearizable), timeoutMilliseconds: 5000, caller: .cluster)
-    let listener = Listener { [weak self] reply in
+    services.synchronize(timeout: .seconds(5)) { [weak self] result in
       self?.isConfirming = false
-      guard let self, case .found = reply.body else { return }
+      guard let self, case .success = result else { return }
       (confirmed, secondsUnconfirmed) = (begun, 0)
     }
-    gateway.submit(call, from: listener, tag: 0)
   }
 
   private func submit() {

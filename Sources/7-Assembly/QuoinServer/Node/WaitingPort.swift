@@ -4,7 +4,7 @@ import HTTPAPI
 import RaftTypes
 
 /// Answers for a node that has nothing to answer from.
-final class WaitingPort: RequestPort {
+final class WaitingPort: CallPort, RequestPort {
   static let remedy =
     "This node belongs to no cluster and never founds one by itself. "
     + "A new cluster: `kvctl cluster init`. A new member: `kvctl member add`. A member that lost "
@@ -15,6 +15,7 @@ final class WaitingPort: RequestPort {
 
   private let configuration: NodeConfiguration
   private let disk: DiskIncarnation
+  let leader: NodeID? = nil
 
   init(_ configuration: NodeConfiguration, _ disk: DiskIncarnation) {
     self.configuration = configuration
