@@ -5,8 +5,7 @@ internal import KeyValueStore
 internal import RaftTypes
 
 /// Applies every command at once.
-final class StoreNode: CallPort, RequestPort {
-  let leader: NodeID? = NodeID(1)
+final class StoreNode: RequestPort {
   private var store = Store()
   private let fate: @Sendable (Int) -> ServedStore.Fate
   private(set) var requests = 0

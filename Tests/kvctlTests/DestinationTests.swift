@@ -5,7 +5,6 @@ import RaftTypes
 import TestTraits
 import Testing
 
-@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("Files that kvctl writes", .serialized, .realTime)

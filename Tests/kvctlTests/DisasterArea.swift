@@ -6,7 +6,6 @@ import RaftTypes
 import Testing
 import WriteAheadLog
 
-@testable import ClusterAdmin
 @testable import kvctl
 
 /// Real data directories of the nodes of a cluster that is not running.

@@ -4,7 +4,6 @@ import Determinism
 import RaftTypes
 import Testing
 
-@testable import DataTransfer
 @testable import kvctl
 
 @Suite("kvctl load: what is acknowledged")

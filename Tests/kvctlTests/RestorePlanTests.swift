@@ -2,7 +2,6 @@ import RaftTypes
 import Testing
 import WriteAheadLog
 
-@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("The cluster that a snapshot becomes")

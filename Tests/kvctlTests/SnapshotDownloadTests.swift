@@ -5,7 +5,6 @@ import RaftTypes
 import TestTraits
 import Testing
 
-@testable import ClusterAdmin
 @testable import kvctl
 
 /// A server that says the same to everybody, and closes.
@@ -62,14 +61,14 @@ struct SnapshotDownloadTests {
       + body
   }
 
-  /// What came of a download without any timeout.
+  /// What came of a download without any patience.
   private func download(_ servers: [CannedServer]) async throws -> String {
     let place = try TemporaryFile("")
     let target = try SnapshotTarget(try Destination(place.path))
     let endpoints = servers.map(\.endpoint)
     let client = KeyValueClient(ClientConfiguration(endpoints: endpoints))
     var download = SnapshotDownload(
-      client, .exactly(Self.position), from: endpoints, to: target, timeout: .zero)
+      client, .exactly(Self.position), from: endpoints, to: target, patience: .zero)
     try await download.run()
     let bytes = try InputFile(place.path + ".partial").readAll(limit: 100)
     target.cancel()

@@ -2,7 +2,6 @@ import BinaryCodec
 import RaftTypes
 import WriteAheadLog
 
-@testable import ClusterAdmin
 @testable import kvctl
 
 /// Disks as a disaster may leave them, without a disk.

@@ -166,9 +166,10 @@ public struct Store: Sendable {
       return result(
         contents.sessions.apply(
           operation, fresh: contents.freshNumber, time: contents.appliedTime, for: user))
-    case .lease(let operation): return execute(operation, at: next, for: user)
+    case .lease(let operation): return execute(operation, at: next)
     case .putFor(var put, let timeToLive):
-      let granted = grant(level >= Level(4) ? put.lease : nil, timeToLive: timeToLive, for: user)
+      let granted = contents.leases.grant(
+        nil, timeToLive: timeToLive, fresh: contents.freshNumber)
       guard case .lease(let lease) = granted else { return result(granted) }
       put.lease = lease.id
       return execute(.put(put), for: user)

@@ -18,12 +18,7 @@ final class Worker<Job: Sendable>: @unchecked Sendable {
   ///   - name: the thread's, at most 15 bytes.
   ///   - perform: does a group of jobs, in order, on the worker's thread.
   init(_ name: String, _ perform: @escaping @Sendable ([Job], Worker) -> Void) {
-    let group = WorkerGroup.current
-    group?.add(self)
-    OwnThread.start(name) {
-      self.run(perform)
-      group?.remove(self)
-    }
+    OwnThread.start(name) { self.run(perform) }
   }
 
   /// Adds jobs behind those that wait; after `stop` they are dropped.

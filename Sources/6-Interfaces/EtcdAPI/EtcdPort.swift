@@ -1,10 +1,8 @@
 package import ClientProtocol
 package import RaftTypes
 
-/// What etcd's API needs from the node beside `Services`.
-package protocol EtcdPort: AnyObject {
-  /// See `CallPort`.
-  var stamp: ReplyStamp { get }
+/// What etcd's API needs from the node beside its calls.
+package protocol EtcdPort: CallPort {
   /// Nil: the node belongs to none.
   var cluster: ClusterID? { get }
   /// The oldest revision that can be read here.

@@ -5,8 +5,7 @@ import Replica
 
 /// Between the HTTP interface and the replica: remembers who asked, as the gateway of `kvnode`
 /// does.
-final class MemoryGateway: CallPort, RequestPort {
-  let leader: NodeID? = NodeID(1)
+final class MemoryGateway: RequestPort {
   weak var node: MemoryNode?
   private var askers = AskerTable()
 

@@ -1,6 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
+internal import Coordination
 internal import Determinism
 internal import RaftTypes
 
@@ -9,9 +9,9 @@ struct Holdings {
   /// A lease that it keeps alive, if it does not forget to.
   var lease: LeaseID?
   /// Its way to a lock, and what it has to do next there.
-  var request: LockAcquisition?
+  var request: LockRequest?
   var next: ClientRequest?
-  var grant: LockAcquisition.Grant?
+  var grant: LockRequest.Grant?
   /// Its writes with a name, the newest last.
   var named: [Command] = []
 }

@@ -1,42 +1,66 @@
 internal import BinaryCodec
-internal import ClientServices
 
 /// Something that can be called, over gRPC and as JSON.
 struct Method: Sendable {
+  enum Kind: Sendable {
+    case unary(@Sendable (Questions, Bytes, @escaping UnaryCall.Answer) throws(Status) -> Void)
+    case stream(@Sendable (Questions, any CallOutput) -> any OpenCall)
+  }
+
   /// `/package.Service/Method`.
   let path: String
-  /// Its paths below `/v3`; empty if the JSON gateway does not have it.
+  /// Behind `/v3`; empty for those that JSON does not have.
   let places: [String]
   let request: MessageForm
   let answer: MessageForm
-  let access: RequiredRole
-  /// Whether one response ends it.
+  let kind: Kind
+  /// Whether one answer ends it.
   let answersOnce: Bool
-  /// Whether it may go on for as long as the client stays.
-  let isLongLived: Bool
-  let begin: @Sendable (CallContext, any CallOutput) -> any CallHandler
+  let access: Access
 
-  /// - Parameter waits: the response depends on other clients, so it may take any time.
-  init(
-    _ path: String, at places: String..., takes request: MessageForm = .nothing,
-    answers answer: MessageForm = .headerOnly, for access: RequiredRole = .user,
-    waits: Bool = false,
-    unary:
-      @escaping @Sendable (CallContext, Bytes, @escaping UnaryCall.Answer) throws(Status) -> Void
-  ) {
-    (self.path, self.places, self.request, self.answer) = (path, places, request, answer)
-    (self.access, answersOnce, isLongLived) = (access, true, waits)
-    begin = { context, output in
-      UnaryCall(output) { message throws(Status) in try unary(context, message, output.finish) }
-    }
+  /// Who may call it where users must sign in. What he may do is for the store to say.
+  enum Access: Sendable {
+    case everybody
+    case user
+    /// What the store is not asked about.
+    case root
   }
 
   init(
-    _ path: String, at places: String..., takes request: MessageForm, answers answer: MessageForm,
-    stream: @escaping @Sendable (CallContext, any CallOutput) -> any CallHandler
+    _ path: String, at places: String..., takes request: MessageForm = .nothing,
+    answers answer: MessageForm = .headerOnly, for access: Access = .user,
+    unary:
+      @escaping @Sendable (
+        Questions, Bytes, @escaping UnaryCall.Answer
+      ) throws(Status) -> Void
   ) {
-    (self.path, self.places, self.request, self.answer) = (path, places, request, answer)
-    (access, answersOnce, isLongLived) = (.user, false, true)
-    begin = stream
+    self.path = path
+    self.places = places
+    self.request = request
+    self.answer = answer
+    kind = .unary(unary)
+    answersOnce = true
+    self.access = access
+  }
+
+  init(
+    _ path: String, at places: String..., takes request: MessageForm,
+    answers answer: MessageForm, once: Bool = false,
+    stream: @escaping @Sendable (Questions, any CallOutput) -> any OpenCall
+  ) {
+    self.path = path
+    self.places = places
+    self.request = request
+    self.answer = answer
+    kind = .stream(stream)
+    answersOnce = once
+    access = .user
+  }
+
+  func begin(_ questions: Questions, _ output: any CallOutput) -> any OpenCall {
+    switch kind {
+    case .unary(let method): UnaryCall(method, questions, output)
+    case .stream(let open): open(questions, output)
+    }
   }
 }

@@ -1,5 +1,4 @@
 internal import ClientProtocol
-internal import ClientServices
 internal import NIOCore
 internal import NIOHPACK
 internal import NIOHTTP2
@@ -21,11 +20,11 @@ final class GRPCConnection: ChannelInboundHandler {
   private var silence = 0
 
   /// What the connection itself says of the client.
-  private let credential: Credential?
+  private let proof: Proof?
 
-  init(_ server: EtcdServer, _ credential: Credential?) {
+  init(_ server: EtcdServer, _ proof: Proof?) {
     self.server = server
-    self.credential = credential
+    self.proof = proof
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
@@ -94,11 +93,10 @@ final class GRPCConnection: ChannelInboundHandler {
         throw Status(
           .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(coding)\"")
       }
-      guard !isBackedUp else { throw .tooManyRequests }
-      if head.needsLeader, server.node.leader == nil { throw .noLeader }
+      guard !isBackedUp, !server.desk.isFull else { throw .tooManyRequests }
+      if head.needsLeader, server.desk.port.leader == nil { throw .noLeader }
       stream.begin(
-        try server.open(
-          head.path, timeout: try head.timeout(), head.credential ?? credential, to: stream))
+        try server.open(head.path, patience: try head.patience(), head.proof ?? proof, to: stream))
     } catch {
       return stream.end(error)
     }

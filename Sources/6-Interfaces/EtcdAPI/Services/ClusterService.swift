@@ -6,25 +6,25 @@ internal import RaftTypes
 /// `etcdserverpb.Cluster`. New members come by `kvctl member add`, which knows their disks.
 enum ClusterService {
   static func list(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    context.submit(.membership) { answer(Self.answer($0, context)) }
+    questions.ask(.membership) { answer(Self.answer($0, questions)) }
   }
 
   static func remove(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    change(.remove(try node(message)), context, answer)
+    change(.remove(try node(message)), questions, answer)
   }
 
   static func promote(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    change(.promote(try node(message)), context, answer)
+    change(.promote(try node(message)), questions, answer)
   }
 
   static func refuse(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     throw Status(
       .unimplemented,
@@ -36,23 +36,23 @@ enum ClusterService {
   }
 
   private static func change(
-    _ change: MembershipChange, _ context: CallContext, _ answer: @escaping UnaryCall.Answer
+    _ change: MembershipChange, _ questions: Questions, _ answer: @escaping UnaryCall.Answer
   ) {
-    context.submit(.changeMembership(change)) { reply in
-      if reply.body.status.code == .notFound { return answer(.failure(.noSuchMember)) }
-      answer(Self.answer(reply, context))
+    questions.ask(.changeMembership(change)) { reply in
+      if reply.body.failure.code == .notFound { return answer(.failure(.noSuchMember)) }
+      answer(Self.answer(reply, questions))
     }
   }
 
   private static func answer(
-    _ reply: ClientReply, _ context: CallContext
+    _ reply: ClientReply, _ questions: Questions
   ) -> Result<[UInt8], Status> {
-    guard case .membership(let view) = reply.body else { return .failure(reply.body.status) }
+    guard case .membership(let view) = reply.body else { return .failure(reply.body.failure) }
     var writer = FieldWriter(capacity: 256)
-    var header = context.header(of: reply)
+    var header = questions.header(of: reply)
     header.revision = nil
     writer.write(header)
-    let scheme = context.node.isEncrypted ? "https" : "http"
+    let scheme = questions.port.isEncrypted ? "https" : "http"
     for member in view.membership.members.values {
       writer.write(2) {
         $0.write(1, member.id.number)

@@ -1,7 +1,5 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
-internal import Determinism
 internal import NIOCore
 
 extension ClientConnection {
@@ -72,7 +70,7 @@ extension ClientConnection {
     do throws(FramingFault) {
       while true {
         if case .ended = intake { return }
-        if isAuthenticating { return }
+        if isIdentifying { return }
         switch try decoder.next(&bytes) {
         case .head(let head): receive(head)
         case .part(let part): receive(part)
@@ -139,7 +137,7 @@ extension ClientConnection {
       let target = try Refusal.of { () throws(ClientError) in try RequestTarget(head.target) }
       if listener.holdsNames {
         try server.names.check(target.authority ?? fields.host, fields.origin)
-      } else if server.services.requiresAuthentication {
+      } else if server.door.isClosed {
         try HostNames.checkOrigin(target.authority ?? fields.host, fields.origin)
       }
       if head.method == .options {
@@ -238,11 +236,7 @@ extension ClientConnection {
       return turnAway()
     }
     if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
-    if server.services.requiresAuthentication || request.fields.credential != nil {
-      authenticate(request)
-    } else {
-      carryOut(request)
-    }
+    if server.door.isClosed { admit(request) } else { carryOut(request) }
   }
 
   func carryOut(_ request: Request) {
@@ -252,13 +246,13 @@ extension ClientConnection {
         let question = try question(request, server.limits)
         try request.checkReservations(for: question)
         switch question {
-        case .ask(let asked, let form): try ask(asked, form, for: request)
-        case .write(let operation, let form):
-          try ask(server.services.encode(operation, request.writeOptions), form, for: request)
+        case .ask(let asked, let form): ask(try request.call(asked, server.limits), form)
         case .wait(let asked, let form):
-          stream(try WatchResponse(asked, .once(form), for: request, on: server))
+          subscribe(try request.call(asked, server.limits), .once(form))
         case .follow(let asked, let form):
-          stream(try WatchResponse(asked, .lines(form), for: request, on: server))
+          var call = try request.call(asked, server.limits)
+          if request.parameters[.timeout] == nil { call.timeoutMilliseconds = .max }
+          subscribe(call, .lines(form))
         case .run(let source): stream(source(server))
         }
       case .answers(let answer):
@@ -274,15 +268,14 @@ extension ClientConnection {
     }
   }
 
-  private func ask(
-    _ asked: ClientRequest, _ form: ReplyForm, for request: Request
-  ) throws(ClientError) {
-    let timeout = try request.timeout(server.limits) ?? server.limits.defaultTimeout
+  private func ask(_ call: ClientCall, _ form: ReplyForm) {
     newest.state = .waiting(form, since: .now())
     server.gauges.inFlight += 1
-    server.services.submit(
-      asked, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex, to: self,
-      tag: firstTag + UInt64(exchanges.count - 1))
+    server.port.submit(call, from: self, tag: firstTag + UInt64(exchanges.count - 1))
+  }
+
+  private func subscribe(_ call: ClientCall, _ form: SubscribedAnswer.Form) {
+    stream(SubscribedAnswer(call, to: server.port, as: form))
   }
 
   private func stream(_ source: any AnswerSource) {

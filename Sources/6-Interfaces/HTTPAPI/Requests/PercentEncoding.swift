@@ -1,6 +1,5 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
 
 /// RFC 3986, section 2.1.
 enum PercentEncoding {

@@ -1,5 +1,4 @@
 internal import ClientProtocol
-internal import ClientServices
 
 /// A request that is answered with an error before the node sees it.
 struct Refusal: Error {
@@ -25,6 +24,10 @@ extension Refusal {
 }
 
 extension ClientError {
+  static func badRequest(_ message: String) -> ClientError {
+    ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
+  }
+
   /// - Parameter limit: as `/v1/cluster/limits` names it.
   static func exceeds(_ limit: String, _ most: Int) -> ClientError {
     ClientError(

@@ -1,6 +1,5 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
 
 /// A request whose head has been read and found possible.
 ///
@@ -15,8 +14,8 @@ final class Request {
   var body: Bytes = []
   /// Who asks; nil: nobody needs to say.
   var caller: Caller?
-  /// From a header, or else from the connection.
-  var credential: Credential?
+  /// What the client shows to say who he is.
+  var proof: Proof?
 
   init(
     _ method: Method, _ target: RequestTarget, _ fields: RequestFields, _ limits: Limits

@@ -1,6 +1,5 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
 internal import Determinism
 internal import JSONText
 internal import NetworkTypes

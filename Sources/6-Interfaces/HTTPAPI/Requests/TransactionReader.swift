@@ -1,6 +1,5 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
 internal import JSONText
 
 /// Reads the body of `POST /v1/txn`:

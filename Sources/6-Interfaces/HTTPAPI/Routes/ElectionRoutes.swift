@@ -1,6 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
+internal import Coordination
 internal import JSONText
 
 /// Who of many does something that one must do. An election is a lock whose holder says something
@@ -15,13 +15,19 @@ enum ElectionRoutes {
       """
     ) { request, limits throws(ClientError) in
       let wish = try LeaseWish(request.body, taking: [.value, .ttl, .wait], limits)
-      return try LockRoutes.acquire(wish, for: request, limits, showsValue: true)
+      let timeout = try request.timeout(limits)
+      return .run { server in
+        LockAnswer(request, wish, timeout: timeout, on: server) {
+          $0.member("value", data: wish.value)
+        }
+      }
     },
     Route(
       .get, "/v1/elections/{name}", "the leader's `value`, `token` and `lease`; 404 without one",
       [.consistency]
     ) { request, _ throws(ClientError) in
-      .ask(.read(request.queue.query, try request.consistency()), .leader(request.queue))
+      .ask(
+        .read(RangeQuery(range: request.places), try request.consistency()), .leader(request.key))
     },
     Route(
       .put, "/v1/elections/{name}",
@@ -33,10 +39,7 @@ enum ElectionRoutes {
     Route(
       .get, "/v1/elections/{name}/watch",
       "a line for the leader, and for each that follows: `token` is null while nobody leads"
-    ) { request, limits throws(ClientError) in
-      let duration = try request.timeout(limits)
-      return .run { ElectionResponse(request, on: $0, duration: duration) }
-    },
+    ) { request, _ in .run { ElectionWatch(request, on: $0) } },
   ]
 
   private static func proclaim(
@@ -47,21 +50,43 @@ enum ElectionRoutes {
       throw .badRequest("value does not begin with slots=: that is a semaphore's")
     }
     let lock = try request.heldLock()
-    return try request.serve(limits) {
-      $0.proclaim(value, as: lock, idempotencyKey: request.fields.reservations?.name, $1)
-    } render: { leader, response in
-      response.json.writeLeader(leader, of: lock.name)
+    let places = ClientRequest.read(RangeQuery(range: request.places), .linearizable)
+    let first = SteppedAnswer.Step.ask(places) { reply throws(ClientError) in
+      let queue = LockQueue(lock.name, try reply.places().items)
+      guard let place = queue.holders.first(where: { $0.createRevision == lock.token }) else {
+        throw ClientError(.lockLost)
+      }
+      let put = Command.Operation.put(Put(key: place.key, value: value, lease: place.lease))
+      // The log has the last word on who leads.
+      let command = Command(put, key: request.operationKey(of: put), lock: lock)
+      return .ask(.write(command.encoded()[...])) { _ in
+        .answer(.proclaimed(place, lock.name, value))
+      }
     }
+    return .run { SteppedAnswer(request, on: $0, first) }
   }
 }
 
 extension ReplyForm {
-  fileprivate static func leader(_ queue: LockQueue) -> ReplyForm {
+  fileprivate static func leader(_ name: Bytes) -> ReplyForm {
     ReplyForm(.read) { reply, response throws(ClientError) in
-      guard let leader = try queue.load(try reply.page()).entries.first else {
-        throw ClientError(.notFound, "nobody leads", outcome: .notApplied, retryable: true)
+      guard let leader = LockQueue(name, try reply.places().items).places.first else {
+        throw ClientError(
+          .notFound, "nobody leads", outcome: .notApplied, retryable: true)
       }
-      response.json.writeLeader(leader, of: queue.name)
+      response.json.writeLeader(leader, of: name)
+    }
+  }
+
+  fileprivate static func proclaimed(
+    _ place: KeyValue, _ name: Bytes, _ value: Bytes
+  ) -> ReplyForm {
+    ReplyForm(.write) { reply, response throws(ClientError) in
+      let revision = try reply.result().revision
+      response.json.writeLeader(
+        KeyValue(
+          key: place.key, value: value, createRevision: place.createRevision,
+          modRevision: revision, version: place.version + 1, lease: place.lease), of: name)
     }
   }
 }

@@ -1,20 +1,19 @@
 internal import ClientProtocol
-internal import ClientServices
 
 /// etcd's API as JSON. docs/ETCD.md says what it has.
 enum EtcdRoutes {
   static let all = [
-    Route(.post, "/v3/{key}", "etcd's API as JSON ([ETCD](ETCD.md))", for: .anonymous) {
+    Route(.post, "/v3/{key}", "etcd's API as JSON ([ETCD](ETCD.md))", for: .everybody) {
       request, _ throws(ClientError) in
       // It finds out by itself who asks, and refuses in etcd's words.
       return .run { DocumentAnswer(request, on: $0) }
     },
     Route(
-      .get, "/version", "the version of etcd whose API this is", for: .anonymous,
+      .get, "/version", "the version of etcd whose API this is", for: .everybody,
       answers: describe(.version)),
     Route(
       .get, "/health", "whether the node can serve etcd's clients", [.exclude, .serializable],
-      for: .anonymous, answers: describe(.health)),
+      answers: describe(.health)),
   ]
 
   private static func describe(_ subject: DocumentSubject) -> Route.Answerer {

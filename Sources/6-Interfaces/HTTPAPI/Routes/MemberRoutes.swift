@@ -1,5 +1,4 @@
 internal import ClientProtocol
-internal import ClientServices
 internal import RaftTypes
 
 /// Who belongs to the cluster.

@@ -1,6 +1,5 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
 internal import JSONText
 
 /// Many keys.
@@ -71,7 +70,7 @@ enum RangeRoutes {
     }
     let wantsPrevious = try request.parameters.flag(.prev)
     let delete = Delete(range: range, wantsPrevious: wantsPrevious)
-    return .write(.delete(delete), wantsPrevious ? .changeWithPrevious : .change)
+    return .ask(request.command(.delete(delete)), wantsPrevious ? .changeWithPrevious : .change)
   }
 }
 

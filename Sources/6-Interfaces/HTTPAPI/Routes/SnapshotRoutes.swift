@@ -1,5 +1,4 @@
 internal import ClientProtocol
-internal import ClientServices
 internal import JSONText
 internal import RaftTypes
 

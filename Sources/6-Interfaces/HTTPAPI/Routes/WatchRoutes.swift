@@ -1,6 +1,5 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import ClientServices
 internal import JSONText
 
 /// Changes as they happen.

@@ -1,5 +1,4 @@
 internal import ClientProtocol
-internal import ClientServices
 internal import JSONText
 
 /// The answer to a machine that joins with a token: files are read for it, elsewhere than on the
@@ -24,13 +23,7 @@ final class JoinAnswer: AnswerSource {
       return connection.take(.instead(.refusal(Refusal(error))))
     }
     self.connection = connection
-    security.letIn(secret) { [self] result in
-      var outcome = "done"
-      if case .failure(let error) = result { outcome = error.code.rawValue }
-      server.services.audit?.record(
-        AuditEvent(user: nil, action: request.route.name, outcome: outcome))
-      finish(result)
-    }
+    security.letIn(secret) { self.finish($0) }
   }
 
   func stop() { connection = nil }

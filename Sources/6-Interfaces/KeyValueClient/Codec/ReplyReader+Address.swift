@@ -84,11 +84,11 @@ extension ReplyReader {
     return conflict
   }
 
-  static func optionalText(_ scanner: inout JSONScanner) throws(JSONFault) -> String? {
+  private static func optionalText(_ scanner: inout JSONScanner) throws(JSONFault) -> String? {
     try scanner.readNull() ? nil : try scanner.readString()
   }
 
-  static func optionalNumber(_ scanner: inout JSONScanner) throws(JSONFault) -> UInt64? {
+  private static func optionalNumber(_ scanner: inout JSONScanner) throws(JSONFault) -> UInt64? {
     try scanner.readNull() ? nil : try scanner.readUInt64()
   }
 }
