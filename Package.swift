@@ -4,10 +4,11 @@ import PackageDescription
 // The floors of the house: a module leans only on strictly lower floors, and this file stops the
 // build when one does not. docs/ARCHITECTURE.md draws them.
 enum Floor: Int {
-  case ground = 0, vocabulary, consensus, parts, replica, world, interfaces, programs
+  case ground = 0, vocabulary, consensus, parts, replica, world, interfaces, assembly, programs
   var folder: String {
     let names = [
-      "Ground", "Vocabulary", "Consensus", "Parts", "Replica", "World", "Interfaces", "Programs",
+      "Ground", "Vocabulary", "Consensus", "Parts", "Replica", "World", "Interfaces", "Assembly",
+      "Programs",
     ]
     return "Sources/\(rawValue)-\(names[rawValue])"
   }
@@ -144,8 +145,8 @@ let arguments: [Target.Dependency] = [
 let daemon: [Target.Dependency] = [
   .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
   .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-  .product(name: "Yams", package: "Yams"),
 ]
+let yaml: [Target.Dependency] = [.product(name: "Yams", package: "Yams")]
 
 let vocabulary = ["RaftTypes", "Determinism", "BinaryCodec"]
 
@@ -161,6 +162,7 @@ let package = Package(
       name: "KeyValueStore",
       targets: ["KeyValueStore", "ClientProtocol", "RaftTypes", "Determinism", "BinaryCodec"]),
     .library(name: "KeyValueClient", targets: ["KeyValueClient"]),
+    .library(name: "QuoinServer", targets: ["QuoinServer"]),
     // What Tests/Benchmarks measures beyond these.
     .library(name: "Parts", targets: ["JSONText", "PeerProtocol", "PosixStorage"]),
     .executable(name: "kvnode", targets: ["kvnode"]),
@@ -212,7 +214,7 @@ let package = Package(
     module(
       "PeerProtocol", on: .parts,
       uses: vocabulary + ["NetworkTypes", "ClientProtocol", "EntryFormat"]),
-    module("Coordination", on: .parts, uses: vocabulary + ["ClientProtocol"]),
+    module("ClientServices", on: .parts, uses: vocabulary + ["ClientProtocol"]),
     module("VirtualIP", on: .parts, uses: vocabulary + ["NetworkTypes", "ClientProtocol"]),
     module("GuardProtocol", on: .parts, uses: vocabulary + ["NetworkTypes"]),
     // 4 Replica
@@ -227,7 +229,8 @@ let package = Package(
     // 5 World
     module("PosixStorage", on: .world, uses: vocabulary + ["WriteAheadLog"], outside: system),
     module(
-      "PeerSockets", on: .world, uses: vocabulary + ["PeerProtocol"], outside: nio + log),
+      "PeerSockets", on: .world, uses: vocabulary + ["NetworkTypes", "PeerProtocol"],
+      outside: nio + log),
     module(
       "NodeRuntime", on: .world,
       uses: vocabulary + [
@@ -236,7 +239,11 @@ let package = Package(
       ], outside: nio + concurrency + log + ["CProcess"]),
     module(
       "Credentials", on: .world,
-      uses: ["BinaryCodec", "ClientProtocol", "JSONText", "KeyValueStore"], outside: nio + crypto),
+      uses: ["BinaryCodec", "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore"],
+      outside: nio + crypto),
+    module("LoopEnvironment", on: .world, uses: ["ClientServices", "Determinism"], outside: nio),
+    module("NodeConfig", on: .world, uses: vocabulary + ["NetworkTypes"], outside: yaml),
+    module("AdminSupport", on: .world, uses: vocabulary + ["ClientProtocol"], outside: system),
     module("Certificates", on: .world, outside: certificates + tls + nio),
     module("ChildProcesses", on: .world, outside: ["CProcess"]),
     module("LineOutput", on: .world, outside: ["CProcess"]),
@@ -245,7 +252,9 @@ let package = Package(
     // 6 Interfaces
     module(
       "HTTPAPI", on: .interfaces,
-      uses: vocabulary + ["NetworkTypes", "ClientProtocol", "Coordination", "JSONText"],
+      uses: vocabulary + [
+        "NetworkTypes", "ClientProtocol", "ClientServices", "JSONText", "LoopEnvironment",
+      ],
       outside: nio,
       embeds: [
         "page.html", "page.css", "page.js", "addresses.js", "cluster.js", "coordination.js",
@@ -253,28 +262,53 @@ let package = Package(
         "locks.js", "members.js", "question.js", "sessions.js", "text.js", "tree.js", "versions.js",
       ].map { "Dashboard/\($0)" }),
     module(
-      "EtcdAPI", on: .interfaces, uses: vocabulary + ["ClientProtocol", "JSONText"],
+      "EtcdAPI", on: .interfaces,
+      uses: vocabulary + ["ClientProtocol", "ClientServices", "JSONText"],
       outside: http2),
     module(
-      "KeyValueClient", on: .interfaces, uses: vocabulary + ["ClientProtocol", "JSONText"],
+      "KeyValueClient", on: .interfaces,
+      uses: vocabulary + ["ClientProtocol", "JSONText", "NetworkTypes"],
       outside: http + tls),
-    // 7 Programs
+    module(
+      "ClusterBootstrap", on: .interfaces,
+      uses: vocabulary + [
+        "AdminSupport", "Certificates", "ClientProtocol", "Credentials", "NetworkTypes",
+        "NodeConfig", "PosixStorage", "WriteAheadLog",
+      ], outside: system),
+    // 7 Assembly
+    module(
+      "QuoinServer", on: .assembly,
+      uses: vocabulary + [
+        "AdminSupport", "Backups", "Certificates", "ChildProcesses", "ClientProtocol",
+        "ClientServices", "ClusterBootstrap", "Credentials", "EntryFormat", "EtcdAPI",
+        "GuardProtocol", "HTTPAPI", "JSONText", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
+        "LoopEnvironment", "NetworkTypes", "NodeConfig", "NodeRuntime", "PeerProtocol",
+        "PeerSockets", "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog",
+      ], outside: nio + tls + concurrency + log + ["CProcess"]),
+    module(
+      "ClusterAdmin", on: .assembly,
+      uses: vocabulary + [
+        "AdminSupport", "Backups", "Certificates", "ChildProcesses", "ClientProtocol",
+        "ClusterBootstrap", "KeyValueClient", "KeyValueStore", "LinuxNetwork", "NetworkTypes",
+        "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog",
+      ], outside: nio + system + ["CProcess"]),
+    module(
+      "DataTransfer", on: .assembly,
+      uses: vocabulary + ["AdminSupport", "ClientProtocol", "JSONText", "KeyValueClient"],
+      outside: system),
+    // 8 Programs
     module(
       "kvnode", on: .programs,
-      uses: vocabulary + [
-        "ClientProtocol", "EntryFormat", "JSONText", "WriteAheadLog", "KeyValueStore",
-        "PeerProtocol",
-        "NetworkTypes", "VirtualIP", "GuardProtocol", "RaftCore", "Replica", "PosixStorage",
-        "PeerSockets", "NodeRuntime", "Certificates", "LineOutput", "HTTPAPI", "EtcdAPI",
-        "Credentials", "LinuxNetwork", "Backups", "ChildProcesses",
-      ], outside: http + tls + concurrency + log + daemon + ["CProcess", "CHeap"], program: true),
+      uses: vocabulary + ["HTTPAPI", "LineOutput", "NodeConfig", "QuoinServer"],
+      outside: nio + log + daemon + ["CProcess", "CHeap"], program: true),
     module(
       "kvctl", on: .programs,
       uses: vocabulary + [
-        "ClientProtocol", "EntryFormat", "JSONText", "NetworkTypes", "GuardProtocol",
-        "WriteAheadLog", "KeyValueStore", "Replica", "PosixStorage", "LinuxNetwork",
-        "Certificates", "Credentials", "KeyValueClient", "Backups", "ChildProcesses",
-      ], outside: arguments + http + system + ["CProcess"], program: true),
+        "AdminSupport", "Backups", "Certificates", "ChildProcesses", "ClientProtocol",
+        "ClusterAdmin", "ClusterBootstrap", "DataTransfer", "JSONText", "KeyValueClient",
+        "KeyValueStore", "LineOutput", "LinuxNetwork", "NetworkTypes", "NodeConfig", "PosixStorage",
+        "WriteAheadLog",
+      ], outside: arguments + nio + system + ["CProcess"], program: true),
     module(
       "vipguard", on: .programs,
       uses: vocabulary + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "LineOutput"],
@@ -288,7 +322,7 @@ let package = Package(
       "SimulatedWorld",
       uses: vocabulary + [
         "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore",
-        "Coordination", "PeerProtocol", "NetworkTypes", "VirtualIP", "Replica", "Faults",
+        "ClientServices", "PeerProtocol", "NetworkTypes", "VirtualIP", "Replica", "Faults",
         "Histories", "Properties",
       ]),
     harness(
@@ -332,8 +366,8 @@ let package = Package(
     tests("NetworkTypesTests", of: ["Determinism", "NetworkTypes"]),
     tests("VirtualIPTests", of: vocabulary + ["NetworkTypes", "ClientProtocol", "VirtualIP"]),
     tests(
-      "CoordinationTests",
-      of: vocabulary + ["ClientProtocol", "Coordination", "KeyValueStore"]),
+      "ClientServicesTests",
+      of: vocabulary + ["ClientProtocol", "ClientServices", "KeyValueStore"]),
     tests("GuardProtocolTests", of: vocabulary + ["NetworkTypes", "GuardProtocol"]),
     tests("ChildProcessesTests", of: ["ChildProcesses"]),
     tests("LineOutputTests", of: ["LineOutput"]),
@@ -346,11 +380,13 @@ let package = Package(
       "ReplicaTests",
       of: vocabulary + [
         "ClientProtocol", "KeyValueStore", "PeerProtocol", "RaftCore", "NetworkTypes",
-        "VirtualIP", "Replica",
+        "VirtualIP", "Replica", "ClientServices",
       ]),
+    tests("NodeConfigTests", of: ["NetworkTypes", "NodeConfig"]),
     tests(
       "CredentialsTests",
-      of: vocabulary + ["ClientProtocol", "KeyValueStore", "Credentials"], outside: nio),
+      of: vocabulary + ["ClientProtocol", "ClientServices", "KeyValueStore", "Credentials"],
+      outside: nio),
     tests("PosixStorageTests", of: vocabulary + ["WriteAheadLog", "PosixStorage"]),
     tests(
       "BackupsTests",
@@ -363,11 +399,16 @@ let package = Package(
     tests("CertificatesTests", of: ["Certificates"]),
     tests(
       "HTTPAPITests",
-      of: vocabulary + ["ClientProtocol", "JSONText", "KeyValueStore", "HTTPAPI"],
+      of: vocabulary + [
+        "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "HTTPAPI",
+      ],
       outside: http + embedded),
     tests(
       "EtcdAPITests",
-      of: vocabulary + ["ClientProtocol", "JSONText", "KeyValueStore", "EtcdAPI"],
+      of: vocabulary + [
+        "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore", "EtcdAPI",
+        "LoopEnvironment",
+      ],
       outside: embedded + http2),
     .target(
       name: "ServedStore",
@@ -382,7 +423,7 @@ let package = Package(
       of: vocabulary + [
         "ClientProtocol", "EntryFormat", "WriteAheadLog", "KeyValueStore", "NetworkTypes",
         "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses", "Certificates",
-        "JSONText",
+        "JSONText", "ClusterAdmin", "ClusterBootstrap", "DataTransfer", "NodeConfig",
       ], outside: arguments),
     tests(
       "NodeRuntimeTests",
@@ -391,12 +432,17 @@ let package = Package(
         "NodeRuntime", "Backups",
       ], outside: concurrency + log),
     tests(
-      "kvnodeTests",
+      "QuoinServerTests",
       of: vocabulary + [
         "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
-        "HTTPAPI", "kvnode", "Certificates",
+        "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig",
       ],
       outside: nio + log),
+    tests(
+      "ConformanceTests", of: ["Certificates", "EtcdAPI", "HTTPAPI", "JSONText", "QuoinServer"],
+      outside: http2 + tls + concurrency + log
+        + [.product(name: "NIOHTTP1", package: "swift-nio")]),
+    tests("kvnodeTests", of: ["kvnode"]),
     tests(
       "EndToEndTests",
       of: vocabulary + [
@@ -406,6 +452,7 @@ let package = Package(
     tests("RequestCostTests", of: ["RequestCost"]),
     example("greeting", uses: ["KeyValueClient"]),
     example("together", uses: ["KeyValueClient"]),
+    example("embedded", uses: ["KeyValueClient", "QuoinServer"]),
     example("election", uses: ["Determinism", "RaftCore", "RaftTypes"]),
     example("journal", uses: ["PosixStorage", "RaftTypes", "WriteAheadLog"]),
     example("history", uses: ["ClientProtocol", "KeyValueStore", "RaftTypes"]),

@@ -20,7 +20,7 @@ struct GRPCTests {
       refused
         == .init(status: "200", grpcStatus: "3", text: "etcdserver: key is not provided"))
     #expect(try wire.ask("/etcdserverpb.KV/RangeStream", key("a")).grpcStatus == "12")
-    #expect(try wire.ask("/etcdserverpb.KV/Put", [255]).grpcStatus == "13")
+    #expect(try wire.ask("/etcdserverpb.KV/Put", [255]).grpcStatus == "3")
   }
 
   @Test("what is no gRPC is told so, and the connection lives on")

@@ -10,7 +10,7 @@ final class KVClient: CallOutput {
   let port: StorePort
   let loop = EmbeddedEventLoop()
   let server: EtcdServer
-  private var call: (any OpenCall)?
+  private var call: OpenCall?
   private var response: [UInt8] = []
   private var status: Status?
 
@@ -33,8 +33,8 @@ final class KVClient: CallOutput {
     let kind = writer.encode(step)
     let method = ["Range", "Put", "DeleteRange", "Txn"][kind - 1]
     status = nil
-    call = try server.open("/etcdserverpb.KV/" + method, patience: nil, to: self)
-    call?.hear(writer.bytes[...])
+    call = try server.open("/etcdserverpb.KV/" + method, timeout: nil, to: self)
+    call?.receive(writer.bytes[...])
     call?.inputEnded()
     call = nil
     guard let status else { return "no response" }

@@ -86,19 +86,19 @@ struct LargeResultTests {
 
   @Test("the ranges of a transaction share a limit, which a sorted range with a limit stays within")
   func responseLimit() throws {
-    client.server.desk.transactionResponseBytes = 8 << 20
+    client.server.transactionResponseBytes = 8 << 20
     #expect(
       try client.run([all, all])
         .hasPrefix("error invalidArgument: the response would exceed 8388608 bytes"))
     #expect(try client.run([all, all, marker]).contains("was applied at revision 8"))
-    client.server.desk.transactionResponseBytes = 1 << 20
+    client.server.transactionResponseBytes = 1 << 20
     let newest = RangeRequest(span: span("k", "l"), limit: 1, order: 2, target: 3)
     #expect(try client.run([.range(newest)]).contains("[\"k5=v"))
   }
 
   @Test("nothing is deleted when the previous values exceed that limit")
   func previousLimit() throws {
-    client.server.desk.transactionResponseBytes = 5 << 20
+    client.server.transactionResponseBytes = 5 << 20
     let delete = DeleteRangeRequest(span: span("k", "l"), wantsPrevious: true)
     #expect(try client.run(.delete(delete)).hasPrefix("error invalidArgument: the response would"))
     #expect(client.port.store.revision == Revision(7))

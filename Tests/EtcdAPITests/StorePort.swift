@@ -1,10 +1,13 @@
 import ClientProtocol
+import ClientServices
 import EtcdAPI
 import KeyValueStore
+import LoopEnvironment
+import NIOCore
 import RaftTypes
 
 /// A node of one: a real store that applies every command at once.
-final class StorePort: EtcdPort {
+final class StorePort: CallPort, EtcdPort {
   private(set) var store = Store()
   private var watches: [StoreWatch] = []
   var leader: NodeID? = NodeID(1)
@@ -78,4 +81,11 @@ final class StorePort: EtcdPort {
   }
 
   func forget(_ watch: StoreWatch) { watches.removeAll { $0 === watch } }
+}
+
+extension EtcdServer {
+  convenience init(on loop: any EventLoop, port: StorePort) {
+    let services = Services(port: port, environment: EventLoopEnvironment(loop))
+    self.init(on: loop, port: port, services: services)
+  }
 }

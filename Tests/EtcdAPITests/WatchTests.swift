@@ -27,6 +27,19 @@ struct WatchTests {
     #expect(twice.lines.count == 2 && twice.lines[1].contains("duplicate watch ID"))
   }
 
+  @Test("a watch that fails leaves the others of its stream, and responses keep their order")
+  func oneFails() throws {
+    let client = Client()
+    let keys = ["a", String(repeating: "k", count: 5000), "b"]
+    let stream = client.follow(keys.map { "{\"create_request\":{\"key\":<\($0)>}}" }.joined())
+    _ = client.ask("/kv/put", "{\"key\":<a>}")
+    try #require(stream.lines.count == 4)
+    #expect(stream.lines.map { $0.contains("canceled") } == [false, true, false, false])
+    #expect(
+      stream.lines[1].contains("code = InvalidArgument desc = etcdserver: request is too large"))
+    #expect(stream.lines[3].contains("events"))
+  }
+
   @Test("a compacted start is created, and then over, with the revision to go on from")
   func compacted() {
     let client = Client()

@@ -81,13 +81,13 @@ struct WireTests {
     #expect(throws: Status.self) { try decoder.next() }
   }
 
-  @Test("a patience has a unit and eight digits at most")
-  func patience() throws {
-    #expect(try GRPCRequestHead(["grpc-timeout": "10S"]).patience() == 10_000)
-    #expect(try GRPCRequestHead(["grpc-timeout": "99999999H"]).patience() == .max)
-    #expect(try GRPCRequestHead(["grpc-timeout": "5n"]).patience() == 1)
+  @Test("a timeout has a unit and eight digits at most")
+  func timeout() throws {
+    #expect(try GRPCRequestHead(["grpc-timeout": "10S"]).timeout() == 10_000)
+    #expect(try GRPCRequestHead(["grpc-timeout": "99999999H"]).timeout() == .max)
+    #expect(try GRPCRequestHead(["grpc-timeout": "5n"]).timeout() == 1)
     for text in ["", "S", "10", "-1S", "999999999S", "5x"] {
-      #expect(throws: Status.self) { try GRPCRequestHead(["grpc-timeout": text]).patience() }
+      #expect(throws: Status.self) { try GRPCRequestHead(["grpc-timeout": text]).timeout() }
     }
   }
 }

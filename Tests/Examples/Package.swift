@@ -10,6 +10,12 @@ let package = Package(
     .executableTarget(
       name: "together", dependencies: [.product(name: "KeyValueClient", package: "quoin")]),
     .executableTarget(
+      name: "embedded",
+      dependencies: [
+        .product(name: "QuoinServer", package: "quoin"),
+        .product(name: "KeyValueClient", package: "quoin"),
+      ]),
+    .executableTarget(
       name: "election", dependencies: [.product(name: "RaftCore", package: "quoin")]),
     .executableTarget(
       name: "journal",

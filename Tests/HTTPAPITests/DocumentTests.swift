@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import ClientServices
 import Testing
 
 @testable import HTTPAPI
@@ -11,7 +12,7 @@ private final class FakeDocuments: DocumentAPI, DocumentSource {
 
   init(_ pieces: [DocumentPiece]) { self.pieces = pieces }
 
-  func answer(_: String, _: Bytes, _: Proof?) -> (any DocumentSource)? { self }
+  func answer(_: String, _: Bytes, _: Credential?) -> (any DocumentSource)? { self }
   func describe(_: DocumentSubject) -> (status: Int, document: Bytes) { (200, []) }
   func next(_ take: @escaping (DocumentPiece) -> Void) { take(pieces.removeFirst()) }
   func stop() {}

@@ -4,7 +4,8 @@ import HTTPAPI
 import RaftTypes
 
 /// A node that keeps the calls it gets, and answers them when the test says so.
-final class FakeNode: RequestPort {
+final class FakeNode: CallPort, RequestPort {
+  let leader: NodeID? = NodeID(1)
   struct Asked {
     let call: ClientCall
     let receiver: any ReplyReceiver

@@ -30,13 +30,13 @@ struct LockRoutesTests {
   @Test("a free lock is granted at once, also to who does not wait")
   mutating func free() throws {
     let answer = try ask("POST", "/v1/locks/job", #"{"ttl":"10s"}"#)
-    #expect(
-      answer.text == #"{"name":"job","token":2,"lease":3,"ttl_ms":10000}"#)
+    let lease = try #require(answer.member("lease"))
+    #expect(answer.text == #"{"name":"job","token":2,"lease":\#(lease),"ttl_ms":10000}"#)
     let held = try ask("POST", "/v1/locks/job", #"{"ttl":"10s"}"#)
     #expect(held.status == 409 && held.member("error", "code") == "locked")
     #expect(
       try ask("GET", "/v1/locks/job").text
-        == #"{"holders":[{"token":2,"lease":3,"value":""}],"waiting":[]}"#)
+        == #"{"holders":[{"token":2,"lease":\#(lease),"value":""}],"waiting":[]}"#)
     #expect(try ask("DELETE", "/v1/locks/job?token=3").status == 412)
     #expect(try ask("DELETE", "/v1/locks/job?token=2").status == 200)
     #expect(try ask("POST", "/v1/locks/job", #"{"ttl":"10s"}"#).status == 200)
@@ -131,9 +131,10 @@ struct LockRoutesTests {
   mutating func election() throws {
     #expect(try ask("GET", "/v1/elections/e").status == 404)
     let won = try ask("POST", "/v1/elections/e", #"{"value":"a","ttl":"10s"}"#)
-    #expect(won.text == #"{"name":"e","value":"a","token":2,"lease":3,"ttl_ms":10000}"#)
+    let lease = try #require(won.member("lease"))
+    #expect(won.text == #"{"name":"e","value":"a","token":2,"lease":\#(lease),"ttl_ms":10000}"#)
     #expect(try ask("POST", "/v1/elections/e", #"{"value":"b","ttl":"10s"}"#).status == 409)
-    let leader = #"{"name":"e","value":"a","token":2,"lease":3}"#
+    let leader = #"{"name":"e","value":"a","token":2,"lease":\#(lease)}"#
     #expect(try ask("GET", "/v1/elections/e").text == leader)
     let again = leader.replacing("\"a\"", with: "\"c\"")
     #expect(try ask("PUT", "/v1/elections/e?token=2", #"{"value":"c"}"#).text == again)

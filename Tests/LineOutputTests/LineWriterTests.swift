@@ -104,6 +104,14 @@ struct LineWriterTests {
     #expect(read.last == "the reason")
   }
 
+  @Test("text within a line cannot forge another line or control a terminal")
+  func forgery() throws {
+    let scene = try Scene()
+    scene.lines.write("user a\nerror: b\u{1b}[2J\r\n")
+    scene.lines.finish("end\nc\u{9b}")
+    #expect(scene.read(until: "end") == [#"user a\nerror: b\x1b[2J\r"#, #"end\nc\u009b"#])
+  }
+
   @Test("a descriptor that does not block loses nothing")
   func nonBlocking() throws {
     let scene = try Scene()

@@ -5,7 +5,8 @@ internal import KeyValueStore
 internal import RaftTypes
 
 /// Applies every command at once.
-final class StoreNode: RequestPort {
+final class StoreNode: CallPort, RequestPort {
+  let leader: NodeID? = NodeID(1)
   private var store = Store()
   private let fate: @Sendable (Int) -> ServedStore.Fate
   private(set) var requests = 0

@@ -1,13 +1,17 @@
+import ClusterAdmin
 import Determinism
 import EntryFormat
 import Glibc
 import KeyValueClient
+import NetworkTypes
+import NodeConfig
 import PosixStorage
 import RaftTypes
 import TestTraits
 import Testing
 import WriteAheadLog
 
+@testable import ClusterBootstrap
 @testable import kvctl
 
 /// A directory that is removed when the test is over.
@@ -33,9 +37,9 @@ private func creation(_ directory: String, nodes: Int = 3) -> ClusterCreation {
     nodes: (1...nodes).map { number in
       NodeFile(
         id: UInt64(number),
-        client: Endpoint(host: "127.0.0.1", port: UInt16(7380 + number)),
-        peer: Endpoint(host: "127.0.0.1", port: UInt16(7390 + number)),
-        virtualAddress: Endpoint(host: "127.0.0.100", port: 7379))
+        client: HostPort(host: "127.0.0.1", port: UInt16(7380 + number)),
+        peer: HostPort(host: "127.0.0.1", port: UInt16(7390 + number)),
+        virtualAddress: HostPort(host: "127.0.0.100", port: 7379))
     })
 }
 
@@ -94,6 +98,17 @@ struct ClusterCreationTests {
     #expect(cluster.nodes.map(\.file) == creation.nodes)
     #expect(cluster.endpoints.first == Endpoint(host: "127.0.0.100", port: 7379))
     #expect(cluster.endpoints.count == 4)
+  }
+
+  @Test("a node's file may have comments and single quotes", .optimized)
+  func editedFile() throws {
+    let temporary = try TemporaryDirectory()
+    let creation = creation(temporary.path + "/c", nodes: 1)
+    try creation.run()
+    let text = creation.nodes[0].text.replacing("id: 1", with: "id: 1  # the first")
+      .replacing("\"", with: "'")
+    try ClusterCreation.write(text, to: temporary.path + "/c/n1/node.yaml")
+    #expect(try LocalCluster(directory: temporary.path + "/c").nodes.map(\.file) == creation.nodes)
   }
 
   @Test("a cluster is created once", .optimized)
@@ -242,7 +257,7 @@ struct MovedClusterTests {
     #expect(rename(first, second) == 0)
     #expect(
       try LocalCluster(directory: second).nodes.map(\.data) == (1...3).map { "\(second)/n\($0)" })
-    #expect(try LocalCluster.places(second) == (1...3).map { "\(second)/n\($0)" })
+    #expect(try LocalCluster.dataDirectories(second) == (1...3).map { "\(second)/n\($0)" })
   }
 
   @Test(
@@ -275,36 +290,6 @@ struct MovedClusterTests {
     let text = String(decoding: try InputFile(path).readAll(limit: 10_000), as: UTF8.self)
     try ClusterCreation.write(text.replacing("\(directory)/n2", with: place), to: path)
     #expect(try LocalCluster(directory: directory).nodes[1].data == place)
-    #expect(try LocalCluster.places(directory).contains(place))
-  }
-}
-
-@Suite("node.yaml")
-struct NodeFileTests {
-  @Test("a file that somebody edited is read as long as its shape is kept")
-  func edited() {
-    let text = """
-      node:
-        # our first one
-        id: 7
-        data: /var/lib/quoin
-      listen:
-        client: "[::1]:7381"
-        peer: 10.0.0.1:7391
-      log:
-        level: debug
-      """
-    let file = NodeFile(text: text)
-    #expect(file?.id == 7)
-    #expect(file?.data == "/var/lib/quoin")
-    #expect(file?.client == Endpoint(host: "::1", port: 7381))
-    #expect(file?.peer == Endpoint(host: "10.0.0.1", port: 7391))
-    #expect(file?.virtualAddress == nil)
-  }
-
-  @Test("what is missing is not made up")
-  func missing() {
-    #expect(NodeFile(text: "node:\n  id: 1\n") == nil)
-    #expect(NodeFile(text: "id: 1\nclient: a:1\npeer: b:2\n") == nil)
+    #expect(try LocalCluster.dataDirectories(directory).contains(place))
   }
 }

@@ -5,6 +5,7 @@ import RaftTypes
 import TestTraits
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("Files that kvctl writes", .serialized, .realTime)

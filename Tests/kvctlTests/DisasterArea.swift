@@ -6,6 +6,7 @@ import RaftTypes
 import Testing
 import WriteAheadLog
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 /// Real data directories of the nodes of a cluster that is not running.

@@ -3,6 +3,7 @@ import KeyValueClient
 import NetworkTypes
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("Who listens on this machine")

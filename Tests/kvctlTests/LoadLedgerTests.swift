@@ -4,6 +4,7 @@ import Determinism
 import RaftTypes
 import Testing
 
+@testable import DataTransfer
 @testable import kvctl
 
 @Suite("kvctl load: what is acknowledged")

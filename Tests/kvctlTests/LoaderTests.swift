@@ -7,6 +7,7 @@ import ServedStore
 import TestTraits
 import Testing
 
+@testable import DataTransfer
 @testable import kvctl
 
 private func text(_ bytes: Bytes) -> String { String(decoding: bytes, as: UTF8.self) }

@@ -2,6 +2,7 @@ import ClientProtocol
 import RaftTypes
 import Testing
 
+@testable import ClusterAdmin
 @testable import KeyValueClient
 @testable import kvctl
 
@@ -25,28 +26,28 @@ struct MemberTests {
   @Test("a new member has arrived when it is a voter and nothing is half done")
   func arrival() {
     let arrival = MemberArrival(node: NodeID(4), goal: .voter)
-    #expect(arrival.judge(membership([1: .voter, 4: .joining])) == .underWay(lag: 1234))
-    #expect(arrival.judge(membership([1: .voter, 4: .voter])) == .arrived)
-    #expect(arrival.judge(membership([1: .voter, 4: .voter], joint: true)) == .underWay(lag: 0))
+    #expect(arrival.step(membership([1: .voter, 4: .joining])) == .underWay(lag: 1234))
+    #expect(arrival.step(membership([1: .voter, 4: .voter])) == .arrived)
+    #expect(arrival.step(membership([1: .voter, 4: .voter], joint: true)) == .underWay(lag: 0))
     #expect(
-      arrival.judge(membership([1: .voter, 4: .voter], committed: false)) == .underWay(lag: 0))
+      arrival.step(membership([1: .voter, 4: .voter], committed: false)) == .underWay(lag: 0))
   }
 
   @Test("a new member has left only when a leader says so")
   func departure() {
     let arrival = MemberArrival(node: NodeID(4), goal: .voter)
-    #expect(arrival.judge(membership([1: .voter])) == .left)
-    #expect(arrival.judge(membership([1: .voter], leader: nil)) == .underWay(lag: nil))
+    #expect(arrival.step(membership([1: .voter])) == .left)
+    #expect(arrival.step(membership([1: .voter], leader: nil)) == .underWay(lag: nil))
     let removal = MemberArrival(node: NodeID(4), goal: .stranger)
-    #expect(removal.judge(membership([1: .voter])) == .arrived)
-    #expect(removal.judge(membership([1: .voter, 4: .voter])) == .underWay(lag: 0))
+    #expect(removal.step(membership([1: .voter])) == .arrived)
+    #expect(removal.step(membership([1: .voter, 4: .voter])) == .underWay(lag: 0))
   }
 
   @Test("only the node that is meant is added, on a disk that may be")
   func admission() {
     let cluster = ClusterID(7, epoch: 2)
     func refusal(_ id: UInt64, _ own: ClusterID?) -> String? {
-      Admission.refusal(
+      Admission.rejection(
         NodeAnswer(
           id: NodeID(id), disk: DiskIncarnation(1), cluster: own, peerAddress: "p:1",
           pid: 1),

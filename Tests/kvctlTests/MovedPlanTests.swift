@@ -1,7 +1,9 @@
-import KeyValueClient
+import NetworkTypes
+import NodeConfig
 import RaftTypes
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("A plan for machines with other addresses")
@@ -14,8 +16,8 @@ struct MovedPlanTests {
     func configured(_ node: UInt64, _ peer: String) throws -> SurvivingCopy {
       var copy = S.copy(node, [0, 1])
       copy.configuration = NodeFile(
-        id: node, data: "/d", client: try #require(Endpoint("10.1.0.\(node):7379")),
-        peer: try #require(Endpoint(peer)), virtualAddress: nil)
+        id: node, data: "/d", client: try #require(HostPort("10.1.0.\(node):7379")),
+        peer: try #require(HostPort(peer)), virtualAddress: nil)
       return copy
     }
     // The membership names h1:1, h2:1 and h3:1.
@@ -23,7 +25,7 @@ struct MovedPlanTests {
       configured(1, "new1:1"), configured(2, "h2:1"), configured(3, "h3:2"),
     ])
     #expect(plan.moved.map(\.member.id) == [NodeID(1), NodeID(3)])
-    let text = plan.lines(try RecoveredState(plan)).joined(separator: "\n")
+    let text = plan.lines(try ReplayedState(plan)).joined(separator: "\n")
     #expect(text.contains("node 1 listens at new1:1, and the others look for it at h1:1"))
     #expect(!text.contains("start their nodes"))
     #expect(
@@ -34,7 +36,7 @@ struct MovedPlanTests {
     let same = try RecoveryPlan([configured(1, "0.0.0.0:1"), configured(2, "10.0.0.2:1")])
     #expect(same.moved.isEmpty)
     #expect(
-      same.lines(try RecoveredState(same)).contains {
+      same.lines(try ReplayedState(same)).contains {
         $0.contains("they look for each other there")
       })
   }

@@ -1,5 +1,4 @@
 import Glibc
-import KeyValueClient
 import RaftTypes
 import Testing
 
@@ -46,43 +45,4 @@ struct PointInTimeTests {
       "\($0)".contains("write '2026-12-20 14:05'")
     }
   }
-}
-
-@Suite("A configuration that is revised")
-struct RevisedFileTests {
-  private let file = NodeFile(
-    id: 3, data: "/var/lib/quoin/n3", client: .init(host: "10.0.0.3", port: 7379),
-    peer: .init(host: "fd00::3", port: 7380), virtualAddress: nil)
-
-  @Test("gets the node's own lines, and keeps all others")
-  func revision() {
-    let text = """
-      # mine
-      node:
-        id: 1
-        data: /old
-      listen:
-        client: "127.0.0.1:7379" # here
-        peer: x
-      vip:
-        id: 7
-
-      """
-    #expect(
-      file.revised(text) == """
-        # mine
-        node:
-          id: 3
-          data: /var/lib/quoin/n3
-        listen:
-          client: "10.0.0.3:7379"
-          peer: "[fd00::3]:7380"
-        vip:
-          id: 7
-
-        """)
-  }
-
-  @Test("without a line for one of them it is left alone")
-  func missing() { #expect(file.revised("node:\n  id: 1\nlisten:\n  client: a\n") == nil) }
 }

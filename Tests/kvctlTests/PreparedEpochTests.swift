@@ -1,11 +1,12 @@
 import RaftTypes
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("An apply that was interrupted")
 struct PreparedEpochTests {
-  typealias Place = PreparedEpoch.Place
+  typealias Place = PreparedEpoch.Directory
 
   static let old = Survivors.cluster
   static let next = ClusterID(old.number, epoch: old.epoch + 1)
@@ -25,14 +26,14 @@ struct PreparedEpochTests {
   @Test("without anything prepared it begins")
   func fresh() throws {
     #expect(
-      try PreparedEpoch.judge([Self.place(1, Self.old), Self.place(2, Self.old)]) == .anew)
+      try PreparedEpoch.decide([Self.place(1, Self.old), Self.place(2, Self.old)]) == .anew)
   }
 
   @Test("while one survivor has nothing prepared, nothing has changed and all begins anew")
   func unprepared() throws {
     let decision = Self.decision([1, 2])
     let places = [Self.place(1, Self.old, decision), Self.place(2, Self.old)]
-    #expect(try PreparedEpoch.judge(places) == .anew)
+    #expect(try PreparedEpoch.decide(places) == .anew)
   }
 
   @Test("once all are prepared the decision stands and is finished")
@@ -42,17 +43,17 @@ struct PreparedEpochTests {
     for second in [
       Self.place(2, Self.old, decision), Self.place(2, nil, decision),
     ] {
-      #expect(try PreparedEpoch.judge([whole, second]) == .finish(["n1", "n2"]))
+      #expect(try PreparedEpoch.decide([whole, second]) == .finish(["n1", "n2"]))
     }
-    #expect(try PreparedEpoch.judge([whole, Self.place(2, Self.next)]) == .finish(["n1"]))
+    #expect(try PreparedEpoch.decide([whole, Self.place(2, Self.next)]) == .finish(["n1"]))
     let half = [Self.place(1, nil, decision)]
-    #expect(try PreparedEpoch.judge(half) == .finish(["n1"]), "the other may be done and running")
+    #expect(try PreparedEpoch.decide(half) == .finish(["n1"]), "the other may be done and running")
   }
 
   @Test("a survivor alone, prepared and not begun, decides nothing")
   func oneOfTwo() {
     let failure = #expect(throws: CommandFailure.self) {
-      try PreparedEpoch.judge([Self.place(1, Self.old, Self.decision([1, 2]))])
+      try PreparedEpoch.decide([Self.place(1, Self.old, Self.decision([1, 2]))])
     }
     #expect(failure?.message.contains("for nodes 1, 2") == true)
   }
@@ -60,13 +61,13 @@ struct PreparedEpochTests {
   @Test("directories of two recoveries, or of old and new without a decision, are refused")
   func contradictions() {
     #expect(throws: CommandFailure.self) {
-      try PreparedEpoch.judge([
+      try PreparedEpoch.decide([
         Self.place(1, Self.old, Self.decision([1, 2], 1)),
         Self.place(2, Self.old, Self.decision([1, 2], 2)),
       ])
     }
     let failure = #expect(throws: CommandFailure.self) {
-      try PreparedEpoch.judge([
+      try PreparedEpoch.decide([
         Self.place(1, nil, Self.decision([1, 2])), Self.place(2, Self.old),
       ])
     }

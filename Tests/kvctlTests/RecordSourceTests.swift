@@ -1,6 +1,7 @@
 import BinaryCodec
 import Testing
 
+@testable import DataTransfer
 @testable import kvctl
 
 private func records(_ text: String, _ format: RecordFormat) throws -> [LoadRecord] {

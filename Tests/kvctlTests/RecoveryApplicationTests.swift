@@ -7,6 +7,7 @@ import RaftTypes
 import Testing
 import WriteAheadLog
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("Applying a plan to real directories")
@@ -15,7 +16,7 @@ struct RecoveryApplicationTests {
     _ area: DisasterArea, _ nodes: [UInt64], keeping kept: [UInt64]? = nil
   ) throws -> RecoveryApplication {
     let plan = try RecoveryPlan(area.copies(nodes))
-    var application = try RecoveryApplication(plan, RecoveredState(plan), keeping: kept)
+    var application = try RecoveryApplication(plan, ReplayedState(plan), keeping: kept)
     application.options = DisasterArea.options
     return application
   }
@@ -28,7 +29,7 @@ struct RecoveryApplicationTests {
     let plan = try RecoveryPlan(area.copies([1, 2]))
     #expect(plan.hole == nil && plan.kept == Survivors.position(1, 20))
     #expect(!plan.fills.isEmpty)
-    let store = try RecoveredState(plan).store
+    let store = try ReplayedState(plan).store
     for index in UInt64(2)...20 {
       let found = try store.read(RangeQuery(range: .key(Bytes("k\(index)".utf8))))
       #expect(found.items.map(\.value) == [Bytes("v\(index)".utf8)], "k\(index)")
@@ -42,7 +43,7 @@ struct RecoveryApplicationTests {
     try area.write(1, through: 9)
     try area.spoil(1, 4)
     let before = try area.fingerprint(1)
-    _ = try RecoveredState(try RecoveryPlan(area.copies([1])))
+    _ = try ReplayedState(try RecoveryPlan(area.copies([1])))
     #expect(try area.fingerprint(1) == before)
   }
 
@@ -89,9 +90,9 @@ struct RecoveryApplicationTests {
     let application = try Self.application(area, [1, 2])
     try application.prepare()
     try RecoveryApplication.finish(area.directory(1))
-    let places = try [1, 2].map { try PreparedEpoch.Place(reading: area.directory($0)) }
+    let places = try [1, 2].map { try PreparedEpoch.Directory(reading: area.directory($0)) }
     #expect(places.map(\.cluster?.epoch) == [4, 3])
-    #expect(try PreparedEpoch.judge(places) == .finish([area.directory(2)]))
+    #expect(try PreparedEpoch.decide(places) == .finish([area.directory(2)]))
     try RecoveryApplication.finish(area.directory(2))
     #expect(
       try area.recovery(1).snapshot?.descriptor == area.recovery(2).snapshot?.descriptor)
@@ -103,8 +104,8 @@ struct RecoveryApplicationTests {
     try area.write(1, through: 9)
     let first = try Self.application(area, [1, 2])
     try first.prepare(first.survivors[0], first.descriptor())
-    let places = try [1, 2].map { try PreparedEpoch.Place(reading: area.directory($0)) }
-    #expect(try PreparedEpoch.judge(places) == .anew)
+    let places = try [1, 2].map { try PreparedEpoch.Directory(reading: area.directory($0)) }
+    #expect(try PreparedEpoch.decide(places) == .anew)
     #expect(try area.copies([1])[0].last == Survivors.position(1, 9))
     try Self.application(area, [1, 2]).run()
     #expect(

@@ -3,6 +3,7 @@ import RaftTypes
 import Testing
 import WriteAheadLog
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("A plan for the disks that are left")

@@ -2,6 +2,7 @@ import RaftTypes
 import Testing
 import WriteAheadLog
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("The cluster that a snapshot becomes")

@@ -1,6 +1,7 @@
 import BinaryCodec
 import Testing
 
+@testable import DataTransfer
 @testable import kvctl
 
 /// What a file of these bytes holds, as `key=value`, and whether a note says how it was understood.

@@ -7,6 +7,7 @@ import ServedStore
 import TestTraits
 import Testing
 
+@testable import DataTransfer
 @testable import kvctl
 
 @Suite("kvctl moves keys and values at the size limits", .serialized, .realTime)
@@ -27,7 +28,7 @@ struct SizeLimitTests {
 
   private func restore(_ items: [KeyValue], _ client: KeyValueClient) async throws {
     var rest = items[...]
-    var work = Reversion(client, isRehearsal: false)
+    var work = Reversion(client, isDryRun: false)
     try await work.run(.all) { rest.popFirst() }
   }
 

@@ -5,6 +5,7 @@ import RaftTypes
 import TestTraits
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 /// A server that says the same to everybody, and closes.
@@ -61,14 +62,14 @@ struct SnapshotDownloadTests {
       + body
   }
 
-  /// What came of a download without any patience.
+  /// What came of a download without any timeout.
   private func download(_ servers: [CannedServer]) async throws -> String {
     let place = try TemporaryFile("")
     let target = try SnapshotTarget(try Destination(place.path))
     let endpoints = servers.map(\.endpoint)
     let client = KeyValueClient(ClientConfiguration(endpoints: endpoints))
     var download = SnapshotDownload(
-      client, .exactly(Self.position), from: endpoints, to: target, patience: .zero)
+      client, .exactly(Self.position), from: endpoints, to: target, timeout: .zero)
     try await download.run()
     let bytes = try InputFile(place.path + ".partial").readAll(limit: 100)
     target.cancel()

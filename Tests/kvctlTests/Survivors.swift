@@ -2,6 +2,7 @@ import BinaryCodec
 import RaftTypes
 import WriteAheadLog
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 /// Disks as a disaster may leave them, without a disk.

@@ -1,3 +1,5 @@
+package import RaftTypes
+
 /// How an interface reaches the node. It lives on the event loop of the interface; every call comes
 /// from there and returns at once.
 package protocol CallPort: AnyObject {
@@ -10,6 +12,9 @@ package protocol CallPort: AnyObject {
   /// The node's present term, index and revision, for the headers of answers that the interface
   /// gives by itself.
   var stamp: ReplyStamp { get }
+
+  /// Nil while the node knows none.
+  var leader: NodeID? { get }
 }
 
 /// The receiver of an answer. The port holds it until then; it may not need the answer any more.

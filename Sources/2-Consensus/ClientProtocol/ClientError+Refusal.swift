@@ -30,7 +30,7 @@ extension ClientError {
         (.lockLost, "the lock that this write relies on is held by nobody, or by somebody else")
       case .leaseExists(let lease): (.leaseExists, "there is a lease \(lease.number) already")
       case .tooManyLeases(let limit):
-        (.overloaded, "there are \(limit) leases already; try again when some have ended")
+        (.overloaded, "the lease quota (at most \(limit)) is used up; revoke some, or retry later")
       case .notANumber: (.notANumber, "the key's value is no whole number; nothing was added")
       case .numberTooLarge: (.notANumber, "the sum does not fit into 64 bits; nothing was added")
       case .keyReused:
@@ -49,15 +49,16 @@ extension ClientError {
       case .tooManyServices(let limit):
         (.badRequest, "there are \(limit) addresses already: remove one first")
       case .notSignedIn:
-        (.unauthenticated, "users must sign in: kvctl login, or curl -u NAME")
+        (.unauthenticated, "authentication is required; use `kvctl login` or `curl -u NAME`")
       case .signInAgain:
-        (.unauthenticated, "the user is gone or has another password by now: sign in again")
+        (.unauthenticated, "the user was removed or the password changed; log in again")
       case .forbidden(let right): (.permissionDenied, right.lack)
       case .rights(let fault): fault.words
       case .malformed:
         (
-          .internalError,
-          "the cluster does not know this yet: run `kvctl cluster upgrade` when every node is new"
+          .badRequest,
+          "this request needs a higher cluster level; run `kvctl cluster upgrade` once every node "
+            + "runs the new version"
         )
       }
     self.init(

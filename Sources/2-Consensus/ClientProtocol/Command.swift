@@ -38,13 +38,8 @@ public struct Command: Hashable, Sendable {
 
   /// From which level on members know what it says.
   public var level: Level {
-    switch operation {
-    case .rights, .raiseRevision: return Level(3)
-    case _ where caller != nil: return Level(3)
-    case .put, .delete, .transaction, .compact, .session:
-      return key != nil || lock != nil ? Level(2) : .first
-    case .lease, .add, .settle, .putFor, .release, .service: return Level(2)
-    }
+    let least = caller != nil ? Level(3) : key != nil || lock != nil ? Level(2) : .first
+    return max(least, operation.traits.level)
   }
 
   /// What the command does.
@@ -59,7 +54,8 @@ public struct Command: Hashable, Sendable {
     case raiseRevision(Revision)
     case session(SessionOperation)
     case lease(LeaseOperation)
-    /// Puts a key with a lease of its own, of so many milliseconds, that nobody renews.
+    /// Puts a key with a lease of its own, of so many milliseconds, that nobody renews. From level 4
+    /// the put's `lease` is the ID that the new lease should have.
     case putFor(Put, timeToLive: UInt64)
     case add(Addition)
     /// Gives a lock back: ends the lease of the holder that the guard names.

@@ -41,7 +41,7 @@ enum Limits {
   static let collectedWhenIdle = 4000
   /// A session lives between one second and one day after its last use, in milliseconds.
   static let sessionLifetime: ClosedRange<UInt64> = 1000...86_400_000
-  /// Leases at one time: some 100 bytes each.
+  /// Leases at one time, some 100 bytes each; see `Quota`.
   static let leases = 1_000_000
   /// Leases and their keys, counted together, that one entry ends: some 10 ms. The next ones follow
   /// at once.
@@ -59,7 +59,7 @@ enum Limits {
   static let operationTime: UInt64 = 600_000
   /// By how much one entry makes the names older at most: what a wrong date costs of that.
   static let operationStep: UInt64 = 1000
-  /// Names and answers together, in bytes: some 300,000 short ones, or 500 a second.
+  /// Names and answers together, in bytes: some 300,000 short ones, or 500 a second. See `Quota`.
   static let operationBytes = 64 << 20
   static let operationsForgottenAtOnce = 16
   /// Seconds whose last revision is known: a day of writes in each, at 16 bytes.

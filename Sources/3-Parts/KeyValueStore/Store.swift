@@ -166,10 +166,9 @@ public struct Store: Sendable {
       return result(
         contents.sessions.apply(
           operation, fresh: contents.freshNumber, time: contents.appliedTime, for: user))
-    case .lease(let operation): return execute(operation, at: next)
+    case .lease(let operation): return execute(operation, at: next, for: user)
     case .putFor(var put, let timeToLive):
-      let granted = contents.leases.grant(
-        nil, timeToLive: timeToLive, fresh: contents.freshNumber)
+      let granted = grant(level >= Level(4) ? put.lease : nil, timeToLive: timeToLive, for: user)
       guard case .lease(let lease) = granted else { return result(granted) }
       put.lease = lease.id
       return execute(.put(put), for: user)

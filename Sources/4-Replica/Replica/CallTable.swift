@@ -40,6 +40,8 @@ struct Call: Sendable {
   let origin: Origin
   let deadline: Instant
   var stage: Stage
+  /// An earlier attempt may have been applied, whatever becomes of this one.
+  var isResent = false
 
   /// Whether it may have had an effect although no answer came.
   var hasEffect: Bool {
@@ -102,6 +104,11 @@ struct CallTable: Sendable {
     let place = Int(ticket & 0xffff_ffff)
     guard place < slots.count, slots[place].generation == UInt32(ticket >> 32) else { return }
     slots[place].call?.stage = stage
+  }
+
+  mutating func markResent(_ ticket: Ticket) {
+    guard stage(of: ticket) != nil else { return }
+    slots[Int(ticket & 0xffff_ffff)].call?.isResent = true
   }
 
   /// How far a call got; nil when it has ended.

@@ -42,7 +42,9 @@ extension Replica {
       fail(ticket, Self.unsound)
     case .read(_, .stale) where rights.isCutOff, .examine(_, .stale) where rights.isCutOff:
       fail(ticket, Self.cutOff)
-    case .read(_, .stale), .examine(_, .stale): isReady(ReadReady(ticket: ticket, index: .zero))
+    case .read(_, .stale) where !mayLackPermission(call),
+      .examine(_, .stale) where !mayLackPermission(call):
+      isReady(ReadReady(ticket: ticket, index: .zero))
     case .read(_, let consistency), .examine(_, let consistency):
       guard core.leader != nil else { return enqueue(ticket) }
       calls.move(ticket, to: .reading)
@@ -317,7 +319,7 @@ extension Replica {
   /// Ends a call with its answer.
   mutating func finish(_ ticket: Ticket, _ body: ClientReply.Body) {
     guard let call = calls.remove(ticket) else { return }
-    deliver(body, to: call.origin)
+    deliver(call.qualified(body), to: call.origin)
   }
 
   mutating func deliver(_ body: ClientReply.Body, to origin: Call.Origin) {

@@ -70,6 +70,7 @@ extension Replica {
     if event != reported {
       reported = event
       effects.events.append(event)
+      deposed.observe(core.leader, at: now, gracePeriod: settings.consensus.electionMost)
       if core.leader != nil, !queued.isEmpty { lookAgain = now }
     }
     tellPeers()

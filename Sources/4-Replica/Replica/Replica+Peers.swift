@@ -64,7 +64,7 @@ extension Replica {
         return
       }
       guard let ended = calls.remove(ticket) else { return }
-      deliver(reply, to: ended.origin)
+      deliver(ClientReply(stamp: reply.stamp, body: ended.qualified(reply.body)), to: ended.origin)
     } catch {
       fail(
         ticket,

@@ -40,6 +40,13 @@ extension Replica {
     return store.refusal(of: call.call.request, by: call.call.caller)
   }
 
+  /// Whether a follower would deny a stale read that a permission it has yet to apply may allow.
+  /// It then reads linearizably.
+  func mayLackPermission(_ call: Call) -> Bool {
+    store.asksWhoCalls && !core.isLeader && core.leader != nil
+      && store.refusal(of: call.call.request, by: call.call.caller) != nil
+  }
+
   /// A new leader knows level and rights only once it has applied an entry of its own term. Before
   /// that it would leave a write's caller out, or judge an operator by rights that are gone.
   func isTooEarly(for call: Call) -> Bool {
@@ -90,14 +97,15 @@ extension Replica {
     }
     guard store.asksWhoCalls, core.leader == nil else {
       rights.leaderless = nil
+      guard rights.isCutOff else { return }
       rights.isCutOff = false
-      return
+      return wakeWatches()
     }
     let since = rights.leaderless ?? now
     rights.leaderless = since
     guard !rights.isCutOff, now >= since + RightsKeeping.patience else { return }
     rights.isCutOff = true
-    for tag in watches.all { end(tag, Self.cutOff) }
+    for tag in watches.all where watches[tag]?.waitsForLeader == false { end(tag, Self.cutOff) }
   }
 
   static let cutOff = ClientError(

@@ -36,6 +36,7 @@ package struct Replica: Sendable {
   /// Calls that wait for a leader, and when to look again.
   var queued: [Ticket] = []
   var lookAgain = Instant.distantFuture
+  var deposed = DeposedLeaders()
   /// Reads that wait until an index is applied.
   var ready: [ReadReady] = []
   /// Long reads that are under way on another thread.
@@ -154,6 +155,9 @@ package struct Replica: Sendable {
     return done
   }
 
+  /// Open watches and waits for a change.
+  package var watchCount: Int { watches.count }
+
   /// Whether it was told to stop; a leader hands over then.
   package var isStopping: Bool { stopping != nil }
 
@@ -166,7 +170,7 @@ package struct Replica: Sendable {
     if let stopping { next = min(next, stopping) }
     if let repair { next = min(next, repair.deadline) }
     if let quietMark { next = min(next, quietMark) }
-    next = min(next, rights.nextDeadline)
+    next = min(next, rights.nextDeadline, deposed.deadline)
     return min(next, nextUpkeep, services.nextDeadline(hasLeader: core.leader != nil))
   }
 
@@ -327,6 +331,7 @@ package struct Replica: Sendable {
 
   private mutating func passDeadlines() {
     passTimeouts()
+    resolveForwardedCalls()
     if now >= lookAgain { offerQueued() }
     passWatches()
     closeGatherings()

@@ -8,8 +8,10 @@ enum Limits {
   /// What a record may ask of a node at most: 64 MiB.
   static let costMost: UInt8 = 16
   static let passesMost: UInt8 = 16
-  /// Passwords that wait to be checked. The last of them waits for some ten seconds.
-  static let waiting = 64
+  /// Different passwords that wait to be hashed: with one thread, the last waits for about a minute.
+  static let waiting = 256
+  /// Each takes 16 MiB while it hashes.
+  static let hashThreads = 4
   /// Proofs that are remembered, some 200 bytes each, and for how long. A new password ends them
   /// before their time.
   static let remembered = 10_000

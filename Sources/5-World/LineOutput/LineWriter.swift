@@ -7,6 +7,9 @@ internal import Synchronization
 ///
 /// Lines that find no room are counted, and a later line says how many are missing. A writer lives
 /// as long as the process.
+///
+/// Control characters within a line are escaped, so that text from a client or a peer can neither
+/// forge a line nor control the reader's terminal.
 package final class LineWriter: TextOutputStream, Sendable {
   private struct Queue {
     var bytes: [UInt8] = []
@@ -47,36 +50,39 @@ package final class LineWriter: TextOutputStream, Sendable {
     precondition(code == 0, "pthread_create for the lines of \(program): errno \(code)")
   }
 
-  /// Hands over whole lines, each with its line feed. Never waits.
-  package func write(_ lines: String) { add(lines, beyond: false) }
+  /// Queues one line, with or without its final line feed. Never waits.
+  package func write(_ line: String) { add(line, beyond: false) }
 
   /// Hands over a last line, also where there is no room, and returns once all is written, or
   /// nobody has taken it for a second.
   package func finish(_ last: String = "") {
-    if !last.isEmpty { add(last + "\n", beyond: true) }
+    if !last.isEmpty { add(last, beyond: true) }
     for _ in 0..<Limits.patienceInMilliseconds {
       if queue.withLock({ $0.isEmpty && !$0.isWriting }) { return }
       usleep(1000)
     }
   }
 
-  private func add(_ lines: String, beyond: Bool) {
+  private func add(_ text: String, beyond: Bool) {
+    let feed = UInt8(ascii: "\n")
+    let content = text.utf8.dropLast(text.utf8.last == feed ? 1 : 0)
+    let line = ControlCharacters.escape(content, keepingLayout: false) + [feed]
     let isFirst = queue.withLock { queue in
-      defer { put(lines, into: &queue, beyond: beyond) }
+      defer { put(line, into: &queue, beyond: beyond) }
       return queue.isEmpty
     }
     if isFirst { sem_post(arrivals) }
   }
 
-  private func put(_ lines: String, into queue: inout Queue, beyond: Bool) {
+  private func put(_ line: [UInt8], into queue: inout Queue, beyond: Bool) {
     if beyond {
       queue.closeGap(of: program)
-    } else if queue.missing > 0 || queue.bytes.count + lines.utf8.count > Limits.queueBytes {
+    } else if queue.missing > 0 || queue.bytes.count + line.count > Limits.queueBytes {
       // After the first missing line all are missing, until one line has said how many.
       queue.missing += 1
       return
     }
-    queue.bytes.append(contentsOf: lines.utf8)
+    queue.bytes.append(contentsOf: line)
   }
 
   private func run() {

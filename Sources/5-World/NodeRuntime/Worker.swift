@@ -18,7 +18,12 @@ final class Worker<Job: Sendable>: @unchecked Sendable {
   ///   - name: the thread's, at most 15 bytes.
   ///   - perform: does a group of jobs, in order, on the worker's thread.
   init(_ name: String, _ perform: @escaping @Sendable ([Job], Worker) -> Void) {
-    OwnThread.start(name) { self.run(perform) }
+    let group = WorkerGroup.current
+    group?.add(self)
+    OwnThread.start(name) {
+      self.run(perform)
+      group?.remove(self)
+    }
   }
 
   /// Adds jobs behind those that wait; after `stop` they are dropped.

@@ -1,8 +1,10 @@
 package import ClientProtocol
 package import RaftTypes
 
-/// What etcd's API needs from the node beside its calls.
-package protocol EtcdPort: CallPort {
+/// What etcd's API needs from the node beside `Services`.
+package protocol EtcdPort: AnyObject {
+  /// See `CallPort`.
+  var stamp: ReplyStamp { get }
   /// Nil: the node belongs to none.
   var cluster: ClusterID? { get }
   /// The oldest revision that can be read here.

@@ -1,21 +1,36 @@
 package import BinaryCodec
-package import ClientProtocol
+internal import ClientProtocol
+package import ClientServices
+internal import Determinism
 internal import JSONText
 package import NIOCore
 internal import NIOHTTP2
+internal import RaftTypes
 
 /// etcd's API of a node, on one event loop: whoever speaks HTTP/2 is handed to it, and so are the
 /// JSON documents for `/v3`.
 package final class EtcdServer {
-  let desk: Desk
+  let node: any EtcdPort
+  let services: Services
+  private let loop: any EventLoop
+  /// See `Limits.transactionResponseBytes`; tests choose less.
+  var transactionResponseBytes = Limits.transactionResponseBytes
   var connections: [ObjectIdentifier: GRPCConnection] = [:]
   /// See `Limits.unfinishedBytes`.
   var unfinishedBytes = 0
 
-  /// - Parameter port: answers the requests, on `loop`.
-  package init(on loop: any EventLoop, port: any EtcdPort, door: Door = Door()) {
-    desk = Desk(port, on: loop, door)
+  /// - Parameter services: of the same node as `port`, on `loop`.
+  package init(on loop: any EventLoop, port: any EtcdPort, services: Services) {
+    self.loop = loop
+    self.services = services
+    node = port
   }
+
+  /// A restored cluster has another history, which clients must not compare with the old one.
+  private(set) lazy var cluster: UInt64 = {
+    guard let cluster = node.cluster else { return 0 }
+    return cluster.number &+ (cluster.epoch &- 1) &* 0x9e37_79b9_7f4a_7c15
+  }()
 
   /// Seconds of silence since a leader was known, while anybody listens.
   private var leaderless = 0
@@ -23,7 +38,7 @@ package final class EtcdServer {
 
   /// Once a second: ends what relies on a leader, and finds clients that are gone.
   private func tick() {
-    leaderless = desk.port.leader == nil ? leaderless + 1 : 0
+    leaderless = node.leader == nil ? leaderless + 1 : 0
     for connection in Array(connections.values) {
       if leaderless == Limits.secondsWithoutLeader { connection.endLeaderless() }
       connection.tick()
@@ -35,15 +50,15 @@ package final class EtcdServer {
 
   private func startClock() {
     guard clock == nil else { return }
-    let this = NIOLoopBound(self, eventLoop: desk.loop)
-    clock = desk.loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
+    let this = NIOLoopBound(self, eventLoop: loop)
+    clock = loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
       this.value.tick()
     }
   }
 
   /// Serves a connection whose first bytes are those of HTTP/2; they are read next.
-  /// - Parameter proof: what the connection itself says of the client; nil: nothing.
-  package func serve(_ channel: any Channel, _ proof: Proof? = nil) throws {
+  /// - Parameter credential: the name in the client's certificate, if any.
+  package func serve(_ channel: any Channel, _ credential: Credential? = nil) throws {
     startClock()
     var connection = NIOHTTP2Handler.ConnectionConfiguration()
     connection.initialSettings = [
@@ -60,68 +75,34 @@ package final class EtcdServer {
     try channel.pipeline.syncOperations.addHandlers([
       NIOHTTP2Handler(
         mode: .server, connectionConfiguration: connection, streamConfiguration: stream),
-      GRPCConnection(self, proof),
+      GRPCConnection(self, credential),
     ])
   }
 
   /// Begins a call.
   /// - Parameters:
   ///   - path: `/package.Service/Method`.
-  ///   - patience: in milliseconds, if the client names it.
-  ///   - proof: what the client shows to say who he is.
+  ///   - timeout: the client's deadline in milliseconds, if it has one.
   func open(
-    _ path: String, patience: UInt32?, _ proof: Proof? = nil, to output: any CallOutput
-  ) throws(Status) -> any OpenCall {
+    _ path: String, timeout: UInt32?, _ credential: Credential? = nil, to output: any CallOutput
+  ) throws(Status) -> OpenCall {
     guard let method = Methods.byPath[path] else {
       throw Status(.unimplemented, "unknown service or method \(path)")
     }
-    return try begin(method, patience: patience, proof, output)
-  }
-
-  /// Begins a call once it is known who calls, where users must sign in.
-  private func begin(
-    _ method: Method, patience: UInt32?, _ proof: Proof?, _ output: any CallOutput
-  ) throws(Status) -> any OpenCall {
-    let patience = min(patience ?? Limits.patience, Limits.patienceMost)
-    let door = desk.door
-    guard door.isClosed, method.access != .everybody else {
-      return method.begin(Questions(desk: desk, patience: patience, caller: nil), output)
-    }
-    guard let proof, let keeper = door.keeper else {
-      door.refused(nil, method.path, ClientError(.notSignedIn))
-      throw .noUserName
-    }
-    let call = GuardedCall(output)
-    keeper.identify(proof) { result in
-      call.go { output throws(Status) in
-        let caller: Caller
-        switch result {
-        case .success(let found): caller = found
-        case .failure(let error):
-          door.refused(nil, method.path, error)
-          throw Status(error)
-        }
-        guard method.access == .user || keeper.isRoot(caller) else {
-          door.refused(caller.name, method.path, ClientError(.forbidden(.everything)))
-          throw .forbidden
-        }
-        return method.begin(
-          Questions(desk: self.desk, patience: patience, caller: caller), output)
-      }
-    }
-    return call
+    guard services.pendingCalls < Limits.inFlight else { throw .tooManyRequests }
+    let timeout = timeout.map { TimeSpan.milliseconds(UInt64($0)) }
+    return OpenCall(method, on: self, timeout: timeout, credential, to: output)
   }
 
   /// Begins a call that came as JSON.
-  /// - Parameters:
-  ///   - place: what its path has behind `/v3`.
-  ///   - body: the message.
-  ///   - proof: what the client shows to say who he is.
-  package func begin(_ place: String, _ body: Bytes, _ proof: Proof? = nil) -> DocumentCall? {
+  /// - Parameter place: its path below `/v3`.
+  package func begin(_ place: String, _ body: Bytes, _ credential: Credential? = nil)
+    -> DocumentCall?
+  {
     guard let method = Methods.byPlace[place] else { return nil }
     let call = DocumentCall(method)
     call.begin(body) { output throws(Status) in
-      try self.begin(method, patience: nil, proof, output)
+      try self.open(method.path, timeout: nil, credential, to: output)
     }
     return call
   }
@@ -139,7 +120,7 @@ package final class EtcdServer {
 
   /// The answer to `/health`, and its HTTP status.
   package func health(withLeader: Bool) -> (Int, Bytes) {
-    let reason = withLeader && desk.port.leader == nil ? "RAFT NO LEADER" : ""
+    let reason = withLeader && node.leader == nil ? "RAFT NO LEADER" : ""
     var json = JSONWriter()
     json.beginObject()
     // A text, as clients expect.

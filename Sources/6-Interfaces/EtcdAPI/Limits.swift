@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import Determinism
 
 /// What the API accepts and holds at most; etcd's own figures where it has one.
 enum Limits {
@@ -31,9 +32,11 @@ enum Limits {
   /// Transactions inside one another: what the log's form takes, less one in which the others stand
   /// when a put keeps a value.
   static let nesting = 7
-  /// Milliseconds that the cluster may take when the client names no time: what etcd takes.
-  static let patience: UInt32 = 7000
-  static let patienceMost: UInt32 = 60_000
+  /// For one call to the node when the client has no deadline, as in etcd; and at most.
+  static let timeout = TimeSpan.seconds(7)
+  static let timeoutMost = TimeSpan.seconds(60)
+  /// Requests to create a watch that wait behind an earlier one of their stream.
+  static let queuedWatches = 100_000
   /// Streams of one connection. Kubernetes has hundreds, a proxy in front of it thousands.
   static let streams = 10_000
   /// Calls of all clients that wait for the node.
@@ -58,7 +61,7 @@ enum Limits {
   /// Longest time of a lease, in seconds.
   static let leaseSeconds: Int64 = 9_000_000_000
   /// A lease that the lock and election services make by themselves, in seconds.
-  static let sessionSeconds: Int64 = 60
+  static let sessionSeconds: UInt64 = 60
   /// After so long a client that relies on a leader looks for another node: some elections would
   /// have had time.
   static let secondsWithoutLeader = 3

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import Determinism
 
 /// What the API accepts, holds and waits for at most. Whoever makes a server may set every number;
 /// `/v1/cluster/limits` reports them.
@@ -94,12 +95,12 @@ package struct Limits: Hashable, Sendable {
   static let slots = 1000
   /// Longest wait for a lock or an office: a day.
   static let waitMilliseconds: UInt64 = 86_400_000
+  /// How long a lock waiter without a `timeout_ms` bears with a cluster that has no leader.
+  static let lockOutage = TimeSpan.seconds(15)
+  /// Longest wait for the next value of a key.
+  static let keyWaitMilliseconds: UInt64 = 60_000
   /// A web session without a `ttl` ends half an hour after its last use.
   static let sessionMilliseconds: UInt64 = 1_800_000
-  /// Sessions of a user that end in one revision: three keys each, in one transaction.
-  static let sessionsEndedAtOnce: UInt32 = 200
-  /// Sessions whose last renewal a node remembers: some 5 MB.
-  static let sessionUses = 100_000
   /// Keys that are named one by one in one read: etcd's bound of a transaction.
   static let keysAtOnce = 128
   /// Longest `host:port` of a member: a DNS name, brackets and a port. The log cannot be read with
@@ -107,4 +108,6 @@ package struct Limits: Hashable, Sendable {
   static let memberAddressBytes = 261
 
   package init() {}
+
+  var defaultTimeout: TimeSpan { .milliseconds(UInt64(timeoutMilliseconds)) }
 }

@@ -1,9 +1,12 @@
 package import ClientProtocol
 package import RaftTypes
 
-/// What the interface needs from the node. It lives on the server's event loop; every call comes
+/// What the interface needs from the node beside `Services`. It lives on the server's event loop; every call comes
 /// from there and returns at once.
-package protocol RequestPort: CallPort {
+package protocol RequestPort: AnyObject {
+  /// See `CallPort`.
+  var stamp: ReplyStamp { get }
+
   /// The node as it knows itself, without asking others.
   var condition: NodeCondition { get }
   /// Reads the next bytes of a snapshot file, elsewhere than on the event loop. Exactly one `take`

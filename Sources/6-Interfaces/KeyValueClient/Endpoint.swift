@@ -1,3 +1,5 @@
+internal import NetworkTypes
+
 /// Where the cluster's address, or one node, listens for clients.
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
   /// A name, an IPv4 address, or an IPv6 address without brackets.
@@ -18,18 +20,8 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     let isSecure = rest.hasPrefix("https://")
     if isSecure || rest.hasPrefix("http://") { rest = rest.dropFirst(isSecure ? 8 : 7) }
     if rest.hasSuffix("/") { rest = rest.dropLast() }
-    guard let colon = rest.lastIndex(of: ":"),
-      let port = UInt16(rest[rest.index(after: colon)...]), port > 0
-    else { return nil }
-    var host = rest[..<colon]
-    if host.hasPrefix("["), host.hasSuffix("]") {
-      host = host.dropFirst().dropLast()
-    } else if host.contains(":") {
-      return nil
-    }
-    guard !host.isEmpty, host.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "/") })
-    else { return nil }
-    self.init(host: String(host), port: port)
+    guard let address = HostPort(rest) else { return nil }
+    self.init(host: address.host, port: address.port)
     self.isSecure = isSecure
   }
 
@@ -45,7 +37,7 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     host.hasPrefix("127.") || ["localhost", "::1", "0.0.0.0", "::"].contains(host)
   }
 
-  public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+  public var description: String { HostPort(host: host, port: port).description }
 
   /// The virtual address of a local cluster, then its nodes: what is asked when nothing was
   /// configured.

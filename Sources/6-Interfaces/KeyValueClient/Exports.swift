@@ -16,11 +16,16 @@
 @_exported public import struct ClientProtocol.LeaseView
 @_exported public import struct ClientProtocol.LockGuard
 @_exported public import struct ClientProtocol.NodeStatus
+@_exported public import struct ClientProtocol.Permission
 @_exported public import struct ClientProtocol.Put
 @_exported public import struct ClientProtocol.RangeQuery
 @_exported public import struct ClientProtocol.RangeResult
 @_exported public import struct ClientProtocol.Revision
 @_exported public import struct ClientProtocol.RevisionEvents
+@_exported public import struct ClientProtocol.RoleView
+@_exported public import struct ClientProtocol.ServiceAddress
+@_exported public import struct ClientProtocol.ServiceHealth
+@_exported public import enum ClientProtocol.ServiceReason
 @_exported public import enum ClientProtocol.Standing
 @_exported public import struct ClientProtocol.Transaction
 @_exported public import struct ClientProtocol.TransactionResult
@@ -29,5 +34,6 @@
 @_exported public import struct RaftTypes.DiskIncarnation
 @_exported public import struct RaftTypes.LogIndex
 @_exported public import struct RaftTypes.LogPosition
+@_exported public import struct RaftTypes.LogTime
 @_exported public import struct RaftTypes.NodeID
 @_exported public import struct RaftTypes.Term

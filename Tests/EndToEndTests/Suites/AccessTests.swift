@@ -47,17 +47,16 @@ extension EndToEnd {
         _ = try await close(cluster)
         let root = client(of: cluster, "root")
         let eve = client(of: cluster, "eve")
-        try await root.changeRights(.post, "/v1/roles", Array(#"{"name":"r"}"#.utf8))
-        let permission = #"{"prefix":"a","access":"read"}"#
-        try await root.changeRights(.post, "/v1/roles/r/permit", Array(permission.utf8))
-        try await root.changeRights(.post, "/v1/users/eve/grant", Array(#"{"role":"r"}"#.utf8))
+        try await root.addRole("r")
+        try await root.grantPermission(.read, on: .prefix("a"), toRole: "r")
+        try await root.grantRole("r", toUser: "eve")
         let connection = try RawConnection(cluster.endpoint(1))
         try connection.send(
           "GET /v1/watch?prefix=a HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic \(Self.eve)"
             + "\r\n\r\n")
         _ = try connection.readText { $0.contains("\r\n\r\n") }
         #expect(try await eve.get("a") == nil)
-        try await root.changeRights(.delete, "/v1/roles/r")
+        try await root.removeRole("r")
         let rest = try connection.readText { $0.contains("permission_denied") }
         #expect(rest.contains("permission_denied"), "\(rest)")
         await #expect(throws: ClientError.self) { try await eve.get("a") }
@@ -78,13 +77,9 @@ extension EndToEnd {
 
     /// - Returns: a lease that has a key.
     private func close(_ cluster: Cluster) async throws -> UInt64 {
-      let enable = #"{"password":"geheim-root"}"#
-      try await cluster.client.changeRights(.post, "/v1/auth/enable", Array(enable.utf8))
+      try await cluster.client.enableAuthentication(rootPassword: "geheim-root")
       let root = client(of: cluster, "root")
-      for user in ["ann", "eve"] {
-        let body = #"{"name":"\#(user)","password":"geheim-\#(user)"}"#
-        try await root.changeRights(.post, "/v1/users", Array(body.utf8))
-      }
+      for user in ["ann", "eve"] { try await root.addUser(user, password: "geheim-\(user)") }
       let lease = try await root.grantLease(.seconds(600)).id
       try await root.put("secret", "x", lease: lease)
       return lease.number
@@ -92,9 +87,7 @@ extension EndToEnd {
 
     private func endedToken(_ cluster: Cluster) async throws -> String {
       let token = try await cluster.client.signIn(user: "ann", password: "geheim-ann")
-      let body = #"{"password":"geheim-ann"}"#
-      try await client(of: cluster, "root").changeRights(
-        .post, "/v1/users/ann/password", Array(body.utf8))
+      try await client(of: cluster, "root").setPassword("geheim-ann", ofUser: "ann")
       return token
     }
 

@@ -91,8 +91,7 @@ extension EndToEnd.ReleaseTests {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         try await cluster.restore(release.folder + "/before.snap")
         // It was taken before authentication was enabled.
-        try await cluster.client.changeRights(
-          .post, "/v1/auth/enable", Array(#"{"password":"example"}"#.utf8))
+        try await cluster.client.enableAuthentication(rootPassword: "example")
         cluster.logIn(root)
         #expect(try await cluster.ctl("ls", "--count").output == "1393\n")
         try await expectObjects(["early"], in: cluster)
@@ -149,14 +148,10 @@ extension EndToEnd.ReleaseTests {
       let authority = Folder.text(cluster.directory(1) + "/tls/authority.pem")
       let admin = try cluster.encryptedClient()
       try upgrade.start()
-      for (path, body) in [
-        ("/v1/roles", #"{"name":"app"}"#),
-        ("/v1/roles/app/permit", #"{"prefix":"u","access":"readwrite"}"#),
-        ("/v1/users", #"{"name":"app","password":"example","roles":["app"]}"#),
-        ("/v1/auth/enable", #"{"password":"example"}"#),
-      ] {
-        try await admin.changeRights(.post, path, Array(body.utf8))
-      }
+      try await admin.addRole("app")
+      try await admin.grantPermission(.readAndWrite, on: .prefix("u"), toRole: "app")
+      try await admin.addUser("app", password: "example", roles: ["app"])
+      try await admin.enableAuthentication(rootPassword: "example")
       cluster.logIn(Cluster.Login(user: "app", password: "example", authority: authority))
       let writer = cluster.client
       cluster.logIn(Cluster.Login(user: "root", password: "example", authority: authority))

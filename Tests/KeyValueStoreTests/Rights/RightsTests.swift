@@ -12,8 +12,10 @@ struct RightsTests {
     salt: bytes("salt"), cost: 1, passes: 1, publicKey: bytes("public"))
 
   /// A store where users must sign in: root, and `ann`, who may do what `permissions` say.
-  static func closed(_ permissions: [Permission] = []) -> Store {
-    var store = Store(cuttingBeyond: 100)
+  static func closed(_ permissions: [Permission] = [], level: Level = .newest) -> Store {
+    var store = Store()
+    store.deletedSingly = 100
+    store.raise(to: level)
     let changes: [RightsChange] =
       [
         .addUser("root", password: record), .grant(role: "root", to: "root"),
@@ -111,9 +113,11 @@ struct RightsTests {
     }
   }
 
-  @Test("the name of a write belongs to its user, and rights come before a remembered answer")
+  @Test(
+    "at level 3 an idempotency key belongs to its first user, and rights come before a remembered answer"
+  )
   func names() {
-    var store = Self.closed([Self.own])
+    var store = Self.closed([Self.own], level: Level(3))
     let write = put("a/1", previous: true)
     let key = OperationKey(name: bytes("once"), of: write)
     #expect(Self.outcome(write, by: "ann", in: &store, key: key) == .put(previous: nil))

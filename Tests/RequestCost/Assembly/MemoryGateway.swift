@@ -5,7 +5,8 @@ import Replica
 
 /// Between the HTTP interface and the replica: remembers who asked, as the gateway of `kvnode`
 /// does.
-final class MemoryGateway: RequestPort {
+final class MemoryGateway: CallPort, RequestPort {
+  let leader: NodeID? = NodeID(1)
   weak var node: MemoryNode?
   private var askers = AskerTable()
 

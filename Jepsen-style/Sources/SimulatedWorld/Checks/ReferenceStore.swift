@@ -120,7 +120,7 @@ struct ReferenceStore {
     case .session(let operation): return result(execute(operation, index))
     case .lease(let operation): return execute(operation, index)
     case .putFor(var put, let timeToLive):
-      put.lease = LeaseID(grant(nil, timeToLive, index))
+      put.lease = LeaseID(grant(level >= Level(4) ? put.lease : nil, timeToLive, index))
       return execute(.put(put), index)
     case .add(let addition): return add(addition, next)
     case .release(let lock): return release(lock, next)

@@ -1,6 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import Coordination
+internal import ClientServices
 internal import Determinism
 internal import RaftTypes
 
@@ -9,9 +9,9 @@ struct Holdings {
   /// A lease that it keeps alive, if it does not forget to.
   var lease: LeaseID?
   /// Its way to a lock, and what it has to do next there.
-  var request: LockRequest?
+  var request: LockAcquisition?
   var next: ClientRequest?
-  var grant: LockRequest.Grant?
+  var grant: LockAcquisition.Grant?
   /// Its writes with a name, the newest last.
   var named: [Command] = []
 }

@@ -1,6 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import Coordination
+internal import ClientServices
 internal import Determinism
 internal import Faults
 internal import Histories
@@ -24,10 +24,12 @@ extension World {
     case 8:
       let value = newValue()
       return .coordinate(
-        Command(.putFor(put(value), timeToLive: timeToLive())), value: value)
+        Command(.putFor(put(value, lease: newLeaseID()), timeToLive: timeToLive())), value: value)
     case _: return nextOfLock(index)
     }
   }
+
+  private func newLeaseID() -> LeaseID { LeaseID(1 << 52 | clientDice.next() >> 12) }
 
   private func timeToLive() -> UInt64 { [1000, 1500, 3000].pick(&clientDice) }
 
@@ -103,9 +105,11 @@ extension World {
 
   private func beginLock(_ index: Int) -> SimulatedClient.Task {
     let name = Array("lock\(clientDice.below(2))".utf8)[...]
-    let request = LockRequest(name: name, timeToLive: timeToLive())
+    let lease = LockAcquisition.Lease.new(
+      newLeaseID(), timeToLive: timeToLive(), idempotencyKey: nil)
+    var request = LockAcquisition(LockQueue(name, scope: .direct), lease: lease)
+    guard case .submit(let first) = request.start() else { return nextOfLeases(index) }
     clients[index].holdings.request = request
-    guard case .ask(let first) = request.begin() else { return nextOfLeases(index) }
     return .lock(first)
   }
 
@@ -123,10 +127,10 @@ extension World {
     if case .range = reply.body, case .awaitChange(let query, let after) = asked {
       try checkAwaited(query, after, reply.stamp)
     }
-    var step: LockRequest.Step?
-    step = clients[index].holdings.request?.hear(reply.body)
+    var step: LockAcquisition.Step?
+    step = clients[index].holdings.request?.handle(reply.body)
     switch step {
-    case .ask(let request), .wait(let request): clients[index].holdings.next = request
+    case .submit(let request), .wait(let request): clients[index].holdings.next = request
     case .granted(let grant):
       if let first = oracle.book.store.rival(of: LockGuard(name: grant.name, token: grant.token)) {
         throw Violation("locks: client \(index) gets \(grant), which \(first) has")

@@ -27,14 +27,11 @@ extension HealthCheck.Probe: CustomStringConvertible {
   }
 
   private static func place(_ text: Substring) -> (IPAddress, UInt16)? {
-    guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]),
-      port > 0
+    guard let target = HostPort(text, allowing: .unbracketedIPv6),
+      let address = IPAddress(target.host == "localhost" ? "127.0.0.1" : target.host),
+      address.isLoopback
     else { return nil }
-    var host = text[..<colon]
-    if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
-    if host == "localhost" { host = "127.0.0.1" }
-    guard let address = IPAddress(String(host)), address.isLoopback else { return nil }
-    return (address, port)
+    return (address, target.port)
   }
 
   public var description: String {

@@ -16,6 +16,8 @@ struct LeaseTable: StateTable {
     let timeToLive: UInt64
     /// By the leases' clock.
     var end: UInt64
+    /// Whose quota it counts against; anybody who knows its ID may use it.
+    var owner: String?
   }
 
   /// A key that a lease takes along.
@@ -42,6 +44,7 @@ struct LeaseTable: StateTable {
   /// time; and the latest of these times.
   private var called = ChunkedMap<UInt64, UInt64>()
   private var calledAt: UInt64 = 0
+  private var quota = Quota(limit: Limits.leases)
   /// Sum of the leases' hashes.
   private var leaseHash: UInt64 = 0
 
@@ -56,9 +59,9 @@ struct LeaseTable: StateTable {
 
   /// - Parameter fresh: its number when none is wanted.
   mutating func grant(
-    _ wanted: LeaseID?, timeToLive: UInt64, fresh: UInt64
+    _ wanted: LeaseID?, timeToLive: UInt64, fresh: UInt64, for user: String?, at level: Level
   ) -> CommandResult.Outcome {
-    guard leases.count < Limits.leases else {
+    guard quota.admits(1, for: user, at: level) else {
       return .refused(.tooManyLeases(limit: UInt64(Limits.leases)))
     }
     if let wanted, leases[wanted.number] != nil { return .refused(.leaseExists(wanted)) }
@@ -66,7 +69,8 @@ struct LeaseTable: StateTable {
     var id = wanted?.number ?? fresh
     while leases[id] != nil { id += 1 }
     let bounded = min(max(timeToLive, Limits.leaseTime.lowerBound), Limits.leaseTime.upperBound)
-    put(Lease(timeToLive: bounded, end: end(after: bounded)), as: id)
+    let owner = level >= Quota.perUser ? user : nil
+    put(Lease(timeToLive: bounded, end: end(after: bounded), owner: owner), as: id)
     return .lease(LeaseView(id: LeaseID(id), timeToLive: bounded, left: bounded))
   }
 
@@ -114,6 +118,7 @@ struct LeaseTable: StateTable {
   mutating func end(_ lease: LeaseID) -> Bool {
     guard let old = leases.remove(lease.number) else { return false }
     leaseHash &-= Self.hash(lease.number, old)
+    quota.add(-1, for: old.owner)
     called.remove(lease.number)
     return true
   }
@@ -188,6 +193,7 @@ struct LeaseTable: StateTable {
 
   private mutating func put(_ lease: Lease, as id: UInt64) {
     leases[id] = lease
+    quota.add(1, for: lease.owner)
     leaseHash &+= Self.hash(id, lease)
     look(at: id, when: lease.end)
   }
@@ -203,6 +209,7 @@ struct LeaseTable: StateTable {
     hash.combine(id)
     hash.combine(lease.timeToLive)
     hash.combine(lease.end)
+    if var owner = lease.owner { owner.withUTF8 { hash.combine(UnsafeRawBufferPointer($0)) } }
     return hash.value
   }
 
@@ -249,6 +256,7 @@ extension LeaseTable {
         $0.write(id)
         $0.write(lease.timeToLive)
         $0.write(lease.end)
+        if let owner = lease.owner { $0.write(text: owner) }
       }
       return true
     }
@@ -261,8 +269,9 @@ extension LeaseTable {
       clock = id
       return
     }
-    let lease = Lease(timeToLive: try reader.readUInt64(), end: try reader.readUInt64())
-    guard id > 0, leases[id] == nil, leases.count < Limits.leases,
+    var lease = Lease(timeToLive: try reader.readUInt64(), end: try reader.readUInt64())
+    if reader.remaining > 0 { lease.owner = try reader.readText(limit: Limits.rightsNameBytes) }
+    guard id > 0, leases[id] == nil, quota.total < quota.capacity,
       Limits.leaseTime.contains(lease.timeToLive), lease.end < 1 << 62
     else { throw .inconsistent("lease \(id) breaks the rules") }
     put(lease, as: id)

@@ -4,11 +4,19 @@ internal import Determinism
 internal import RaftTypes
 
 extension Store {
-  mutating func execute(_ operation: LeaseOperation, at revision: Revision) -> CommandResult {
+  mutating func grant(_ id: LeaseID?, timeToLive: UInt64, for user: String?)
+    -> CommandResult.Outcome
+  {
+    contents.leases.grant(
+      id, timeToLive: timeToLive, fresh: contents.freshNumber, for: user, at: level)
+  }
+
+  mutating func execute(_ operation: LeaseOperation, at revision: Revision, for user: String?)
+    -> CommandResult
+  {
     switch operation {
     case .grant(let id, let timeToLive):
-      return result(
-        contents.leases.grant(id, timeToLive: timeToLive, fresh: contents.freshNumber))
+      return result(grant(id, timeToLive: timeToLive, for: user))
     case .renew(let leases):
       return result(.renewed(leases.map { contents.leases.renew($0) }))
     case .revoke(let lease):
@@ -83,14 +91,16 @@ extension Store {
 
   /// See `OperationFate`.
   public func fate(of operation: Bytes, sentAgo: UInt64) -> OperationFate {
-    contents.operations.fate(of: operation, sentAgo: sentAgo)
+    contents.operations.fate(of: operation, sentAgo: sentAgo, for: nil, at: level)
   }
 
   /// - Returns: nil when the write is another user's than `caller`'s.
   public func fate(
     of operation: Bytes, sentAgo: UInt64, for caller: Caller?
   ) -> OperationFate? {
-    guard !contents.operations.isOwned(operation, butNotBy: caller?.name) else { return nil }
-    return contents.operations.fate(of: operation, sentAgo: sentAgo)
+    guard !contents.operations.isOwned(operation, butNotBy: caller?.name, at: level) else {
+      return nil
+    }
+    return contents.operations.fate(of: operation, sentAgo: sentAgo, for: caller?.name, at: level)
   }
 }

@@ -24,8 +24,6 @@ struct OperationTable: StateTable {
     /// By the table's clock, in milliseconds.
     let time: UInt64
     let answer: Answer
-    /// Whose write it was, where users must sign in.
-    var owner: String?
   }
 
   enum Verdict {
@@ -41,7 +39,7 @@ struct OperationTable: StateTable {
   private var operations = ChunkedMap<OperationName, Operation>()
   /// Oldest first.
   private var ages = ChunkedQueue<OperationName?>()
-  private var bytes = 0
+  private var quota = Quota(limit: Limits.operationBytes)
   private var clock: UInt64 = 0
   private var operationHash: UInt64 = 0
 
@@ -52,21 +50,39 @@ struct OperationTable: StateTable {
     return hash.value
   }
 
-  /// Whether another user wrote under that name: neither what he did nor that he did it concerns
-  /// anybody else.
-  func isOwned(_ name: Bytes, butNotBy user: String?) -> Bool {
-    guard let user, let owner = operations[OperationName(name)]?.owner else { return false }
+  /// The record that `user` means by `name`. Below `Quota.perUser` all users share one namespace.
+  /// What was recorded without authentication is visible to all, and everything is visible without
+  /// it, so that a retry is recognized after authentication was switched on or off.
+  private func find(_ name: Bytes, for user: String?, at level: Level) -> OperationName? {
+    let anonymous = OperationName(name, owner: nil)
+    if let user, level >= Quota.perUser {
+      return [OperationName(name, owner: user), anonymous].first { operations[$0] != nil }
+    }
+    var found: OperationName?
+    operations.visit(from: anonymous) { candidate, _ in
+      if candidate.bytes == anonymous.bytes { found = candidate }
+      return false
+    }
+    return found
+  }
+
+  /// Whether another user has taken the name, which cannot happen from `Quota.perUser` on.
+  func isOwned(_ name: Bytes, butNotBy user: String?, at level: Level) -> Bool {
+    guard let user, level < Quota.perUser, let owner = find(name, for: user, at: level)?.owner
+    else { return false }
     return owner != user
   }
 
-  mutating func judge(_ key: OperationKey, revision: Revision, for user: String?) -> Verdict {
+  mutating func judge(
+    _ key: OperationKey, revision: Revision, for user: String?, at level: Level
+  ) -> Verdict {
     func refused(_ refusal: StoreRefusal) -> Verdict {
       .answered(CommandResult(revision: revision, outcome: .refused(refusal)))
     }
-    guard let known = operations[OperationName(key.name)] else {
-      return lackOfRoom(for: key.name).map(refused) ?? .new
+    guard let name = find(key.name, for: user, at: level), let known = operations[name] else {
+      return lackOfRoom(for: key.name, of: user, at: level).map(refused) ?? .new
     }
-    if isOwned(key.name, butNotBy: user) { return refused(.forbidden(.ownership)) }
+    if isOwned(key.name, butNotBy: user, at: level) { return refused(.forbidden(.ownership)) }
     if known.answer == .never { return refused(.settled) }
     guard known.fingerprint == key.fingerprint else { return refused(.keyReused) }
     switch known.answer {
@@ -81,24 +97,23 @@ struct OperationTable: StateTable {
   }
 
   /// Why a new name is not taken; nil: it is.
-  func lackOfRoom(for name: Bytes) -> StoreRefusal? {
-    let fits = bytes + name.count + Limits.answerBytes <= Limits.operationBytes
+  func lackOfRoom(for name: Bytes, of user: String?, at level: Level) -> StoreRefusal? {
+    let fits = quota.admits(name.count + Limits.answerBytes, for: user, at: level)
     return fits ? nil : .tooManyOperations(wait: wait)
   }
 
   mutating func remember(_ result: CommandResult, for key: OperationKey, of user: String?) {
     let encoded = result.encoded()
     add(
-      OperationName(key.name),
+      OperationName(key.name, owner: user),
       Operation(
         fingerprint: key.fingerprint, time: clock,
-        answer: encoded.count <= Limits.answerBytes ? .whole(encoded) : .long(result.revision),
-        owner: user))
+        answer: encoded.count <= Limits.answerBytes ? .whole(encoded) : .long(result.revision)))
   }
 
   /// What is known; `sentAgo` tells whether a write could have been forgotten.
-  func fate(of name: Bytes, sentAgo: UInt64) -> OperationFate {
-    guard let known = operations[OperationName(name)] else {
+  func fate(of name: Bytes, sentAgo: UInt64, for user: String?, at level: Level) -> OperationFate {
+    guard let name = find(name, for: user, at: level), let known = operations[name] else {
       return sentAgo < Limits.operationTime ? .unknown : .forgotten
     }
     switch known.answer {
@@ -111,10 +126,12 @@ struct OperationTable: StateTable {
   }
 
   /// Decides what nobody knows: it was not done, and a late copy will be refused.
-  mutating func settle(_ name: Bytes, sentAgo: UInt64, by user: String?) -> OperationFate {
-    let fate = fate(of: name, sentAgo: sentAgo)
+  mutating func settle(_ name: Bytes, sentAgo: UInt64, by user: String?, at level: Level)
+    -> OperationFate
+  {
+    let fate = fate(of: name, sentAgo: sentAgo, for: user, at: level)
     guard fate == .unknown else { return fate }
-    add(OperationName(name), Operation(fingerprint: 0, time: clock, answer: .never, owner: user))
+    add(OperationName(name, owner: user), Operation(fingerprint: 0, time: clock, answer: .never))
     return .notApplied
   }
 
@@ -131,12 +148,14 @@ struct OperationTable: StateTable {
       ages.removeFirst()
       ages.letGo(1)
       operations.remove(name)
-      bytes -= Self.size(name, oldest)
+      quota.add(-Self.size(name, oldest), for: name.owner)
       operationHash &-= Self.hash(name, oldest)
     }
   }
 
-  func contains(_ name: Bytes) -> Bool { operations[OperationName(name)] != nil }
+  func contains(_ name: Bytes, for user: String?, at level: Level) -> Bool {
+    find(name, for: user, at: level) != nil
+  }
 
   /// Rebuilds a table that has a name twice; see `uniqueNames`.
   mutating func removeDuplicates() {
@@ -158,7 +177,7 @@ struct OperationTable: StateTable {
   private mutating func add(_ name: OperationName, _ operation: Operation) {
     operations[name] = operation
     ages.append(name)
-    bytes += Self.size(name, operation)
+    quota.add(Self.size(name, operation), for: name.owner)
     operationHash &+= Self.hash(name, operation)
   }
 
@@ -178,19 +197,24 @@ struct OperationTable: StateTable {
     case .long(let revision): hash.combine(revision.number)
     case .never: hash.combine(0)
     }
-    if let owner = operation.owner { Array(owner.utf8).withUnsafeBytes { hash.combine($0) } }
+    if let owner = name.owner { Array(owner.utf8).withUnsafeBytes { hash.combine($0) } }
     return hash.value
   }
 }
 
-/// A client's name for a write, in the order of its bytes.
+/// An idempotency key and the user who sent it, ordered in that sequence.
 struct OperationName: Comparable, Sendable {
   let bytes: [UInt8]
+  /// Nil: it was sent without authentication.
+  let owner: String?
 
-  init(_ name: Bytes) { bytes = Array(name) }
+  init(_ name: Bytes, owner: String?) {
+    bytes = Array(name)
+    self.owner = owner
+  }
 
   static func < (a: OperationName, b: OperationName) -> Bool {
-    a.bytes.lexicographicallyPrecedes(b.bytes)
+    a.bytes == b.bytes ? a.owner ?? "" < b.owner ?? "" : a.bytes.lexicographicallyPrecedes(b.bytes)
   }
 }
 
@@ -218,7 +242,7 @@ extension OperationTable {
         $0.write(sized: name.bytes)
         $0.write(operation.fingerprint)
         $0.write(operation.time)
-        if let owner = operation.owner {
+        if let owner = name.owner {
           $0.write(AnswerTag.owned)
           $0.write(text: owner)
         }
@@ -242,7 +266,7 @@ extension OperationTable {
       guard operations.isEmpty, clock < 1 << 62 else { throw .inconsistent("the clock of names") }
       return
     }
-    let name = OperationName(try reader.readSized(limit: Limits.nameBytes))
+    let bytes = try reader.readSized(limit: Limits.nameBytes)
     let fingerprint = try reader.readUInt64()
     let time = try reader.readUInt64()
     var tag = try reader.readUInt8()
@@ -259,10 +283,11 @@ extension OperationTable {
     case AnswerTag.never: answer = .never
     default: throw .unknown("answer", value: UInt64(tag))
     }
-    guard operations[name] == nil, time <= clock, bytes <= Limits.operationBytes else {
+    let name = OperationName(bytes, owner: owner)
+    guard operations[name] == nil, owner != "", time <= clock, quota.total <= quota.capacity else {
       throw .inconsistent("the name of a write stands there twice, or there are too many")
     }
-    add(name, Operation(fingerprint: fingerprint, time: time, answer: answer, owner: owner))
+    add(name, Operation(fingerprint: fingerprint, time: time, answer: answer))
   }
 
   /// The last item came a second time; see `uniqueNames`. The record that it replaced still counts
@@ -271,8 +296,7 @@ extension OperationTable {
     guard let name = ages.last ?? nil, let operation = operations[name] else {
       throw .inconsistent("the clock of the idempotency keys comes twice")
     }
-    add(
-      name, Operation(fingerprint: 0, time: operation.time, answer: .never, owner: operation.owner))
+    add(name, Operation(fingerprint: 0, time: operation.time, answer: .never))
     operations[name] = operation
   }
 }

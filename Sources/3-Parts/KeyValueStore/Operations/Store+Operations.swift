@@ -8,7 +8,7 @@ extension Store {
   mutating func execute(_ command: Command) -> CommandResult {
     guard let key = command.key else { return guarded(command) }
     switch contents.operations.judge(
-      key, revision: contents.revision, for: command.caller?.name)
+      key, revision: contents.revision, for: command.caller?.name, at: level)
     {
     case .answered(let result): return result
     case .new:
@@ -17,7 +17,8 @@ extension Store {
       if case .refused(let refusal) = result.outcome, refusal.isTemporary { return result }
       // It settled its own idempotency key, which is recorded by that.
       if case .settle(key.name, _) = command.operation,
-        contents.level >= OperationTable.uniqueNames, contents.operations.contains(key.name)
+        contents.level >= OperationTable.uniqueNames,
+        contents.operations.contains(key.name, for: command.caller?.name, at: level)
       {
         return result
       }
@@ -32,15 +33,15 @@ extension Store {
   }
 
   mutating func settle(_ name: Bytes, sentAgo: UInt64, for user: String?) -> CommandResult {
-    guard !contents.operations.isOwned(name, butNotBy: user) else {
+    guard !contents.operations.isOwned(name, butNotBy: user, at: level) else {
       return result(.refused(.forbidden(.ownership)))
     }
-    if contents.operations.fate(of: name, sentAgo: sentAgo) == .unknown,
-      let refusal = contents.operations.lackOfRoom(for: name)
+    if contents.operations.fate(of: name, sentAgo: sentAgo, for: user, at: level) == .unknown,
+      let refusal = contents.operations.lackOfRoom(for: name, of: user, at: level)
     {
       return result(.refused(refusal))
     }
-    return result(.settled(contents.operations.settle(name, sentAgo: sentAgo, by: user)))
+    return result(.settled(contents.operations.settle(name, sentAgo: sentAgo, by: user, at: level)))
   }
 
   mutating func execute(_ addition: Addition, at revision: Revision) -> CommandResult {

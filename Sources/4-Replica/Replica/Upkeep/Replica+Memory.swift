@@ -17,22 +17,6 @@ extension Replica {
   /// Whether a command may add to what the store holds. What cannot be read is refused by the
   /// store.
   static func putsKeys(_ command: Bytes) -> Bool {
-    guard let command = try? Command(decoding: command) else { return false }
-    return switch command.operation {
-    case .put, .putFor, .add: true
-    case .transaction(let transaction): putsKeys(transaction)
-    case .delete, .compact, .raiseRevision, .session, .lease, .settle, .release, .service, .rights:
-      false
-    }
-  }
-
-  private static func putsKeys(_ transaction: Transaction) -> Bool {
-    (transaction.success + transaction.failure).contains { step in
-      switch step {
-      case .put: true
-      case .transaction(let inner): putsKeys(inner)
-      case .delete, .range: false
-      }
-    }
+    (try? Command(decoding: command))?.operation.addsData ?? false
   }
 }

@@ -27,7 +27,7 @@ extension Replica {
     if let refusal = store.refusal(of: call.request, by: call.caller) {
       return end(tag, ClientError(refusal))
     }
-    guard !rights.isCutOff else { return end(tag, Self.cutOff) }
+    guard !rights.isCutOff || call.waitsForLeader else { return end(tag, Self.cutOff) }
     guard watches.count < settings.limits.watches else {
       return end(
         tag,
@@ -42,7 +42,7 @@ extension Replica {
     watches.add(
       Watch(
         query: query, purpose: purpose, minIndex: call.minIndex ?? .zero,
-        caller: call.caller,
+        caller: call.caller, waitsForLeader: call.waitsForLeader,
         position: WatchPosition(told ?? store.revision),
         alarm: min(progress ?? .distantFuture, end), end: end), tag)
   }
@@ -50,9 +50,10 @@ extension Replica {
   /// The client has taken the last answer and wants the next.
   mutating func wantsNews(_ tag: UInt64) {
     guard let watch = watches[tag], watch.stage == .idle else { return }
-    if let silence { return end(tag, silence) }
+    if let silence, isStopping || !watch.waitsForLeader { return end(tag, silence) }
     guard watch.end > now || watch.purpose != .events else { return end(tag, nil) }
-    guard watch.minIndex <= store.appliedIndex else { return watches.isLate(tag) }
+    // A node that is cut off cannot know whether the watch is still permitted.
+    guard watch.minIndex <= store.appliedIndex, !rights.isCutOff else { return watches.isLate(tag) }
     watches.update(tag) { $0.stage = .waiting }
     serve(tag)
   }
@@ -145,6 +146,7 @@ extension Replica {
       }
       guard !page.revisions.isEmpty else {
         // The state may have moved on while another thread looked.
+        if let silence, !watch.waitsForLeader { return end(tag, silence) }
         if page.end.revision < store.revision || watch.isOwedProgress { serve(tag) }
         return
       }
@@ -205,7 +207,7 @@ extension Replica {
   mutating func passWatches() {
     watches.silentFrom =
       core.leader == nil ? watches.silentFrom ?? now + settings.leaderPatience * 2 : nil
-    if watches.count > 0 { endWatches() }
+    if isStopping || watches.isSilenceDue(at: now), watches.count > 0 { endWatches() }
     for tag in watches.ringing(at: now) {
       guard let watch = watches[tag] else { continue }
       if watch.purpose == .events, watch.end <= now {
@@ -233,7 +235,9 @@ extension Replica {
   /// on where they were. Those that are busy hear of it when they ask for more.
   mutating func endWatches() {
     guard let silence else { return }
-    for tag in watches.listening { end(tag, silence) }
+    for tag in watches.listening where isStopping || watches[tag]?.waitsForLeader == false {
+      end(tag, silence)
+    }
   }
 
   /// Why nobody is told anything here; nil: all is well.

@@ -34,6 +34,8 @@ struct Watch: Sendable {
   let minIndex: LogIndex
   /// Who watches; his rights count for as long as he does.
   var caller: Caller?
+  /// It stays open while there is no leader.
+  var waitsForLeader = false
   /// Everything up to here was told, or did not concern it.
   var position: WatchPosition
   var stage = Stage.idle

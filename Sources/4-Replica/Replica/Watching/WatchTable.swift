@@ -63,8 +63,9 @@ struct WatchTable: Sendable {
   }
 
   mutating func takeLate(_ applied: LogIndex) -> [UInt64] {
-    let due = late.filter { tag in watches[tag].map { $0.minIndex <= applied } ?? true }
-    if !due.isEmpty { late.removeAll(where: due.contains) }
+    let isDue = { [watches] (tag: UInt64) in watches[tag].map { $0.minIndex <= applied } ?? true }
+    let due = late.filter(isDue)
+    if !due.isEmpty { late.removeAll(where: isDue) }
     return due
   }
 
@@ -99,11 +100,23 @@ struct WatchTable: Sendable {
   }
 
   /// When this node is out of touch for too long to tell anybody anything; nil: it has a leader.
-  var silentFrom: Instant?
+  var silentFrom: Instant? {
+    didSet { if silentFrom == nil { hasAnnouncedSilence = false } }
+  }
+  private var hasAnnouncedSilence = false
+
+  /// True once for each outage: watches that ask later are told when they do.
+  mutating func isSilenceDue(at now: Instant) -> Bool {
+    guard let silentFrom, silentFrom <= now, !hasAnnouncedSilence else { return false }
+    hasAnnouncedSilence = true
+    return true
+  }
 
   /// Nothing ends or rings before this instant.
   var nextDeadline: Instant {
-    min(nextSlice, isAnyListening ? silentFrom ?? .distantFuture : .distantFuture)
+    min(
+      nextSlice,
+      isAnyListening && !hasAnnouncedSilence ? silentFrom ?? .distantFuture : .distantFuture)
   }
 
   private var nextSlice: Instant {

@@ -1,66 +1,42 @@
 internal import BinaryCodec
+internal import ClientServices
 
 /// Something that can be called, over gRPC and as JSON.
 struct Method: Sendable {
-  enum Kind: Sendable {
-    case unary(@Sendable (Questions, Bytes, @escaping UnaryCall.Answer) throws(Status) -> Void)
-    case stream(@Sendable (Questions, any CallOutput) -> any OpenCall)
-  }
-
   /// `/package.Service/Method`.
   let path: String
-  /// Behind `/v3`; empty for those that JSON does not have.
+  /// Its paths below `/v3`; empty if the JSON gateway does not have it.
   let places: [String]
   let request: MessageForm
   let answer: MessageForm
-  let kind: Kind
-  /// Whether one answer ends it.
+  let access: RequiredRole
+  /// Whether one response ends it.
   let answersOnce: Bool
-  let access: Access
+  /// Whether it may go on for as long as the client stays.
+  let isLongLived: Bool
+  let begin: @Sendable (CallContext, any CallOutput) -> any CallHandler
 
-  /// Who may call it where users must sign in. What he may do is for the store to say.
-  enum Access: Sendable {
-    case everybody
-    case user
-    /// What the store is not asked about.
-    case root
-  }
-
+  /// - Parameter waits: the response depends on other clients, so it may take any time.
   init(
     _ path: String, at places: String..., takes request: MessageForm = .nothing,
-    answers answer: MessageForm = .headerOnly, for access: Access = .user,
+    answers answer: MessageForm = .headerOnly, for access: RequiredRole = .user,
+    waits: Bool = false,
     unary:
-      @escaping @Sendable (
-        Questions, Bytes, @escaping UnaryCall.Answer
-      ) throws(Status) -> Void
+      @escaping @Sendable (CallContext, Bytes, @escaping UnaryCall.Answer) throws(Status) -> Void
   ) {
-    self.path = path
-    self.places = places
-    self.request = request
-    self.answer = answer
-    kind = .unary(unary)
-    answersOnce = true
-    self.access = access
+    (self.path, self.places, self.request, self.answer) = (path, places, request, answer)
+    (self.access, answersOnce, isLongLived) = (access, true, waits)
+    begin = { context, output in
+      UnaryCall(output) { message throws(Status) in try unary(context, message, output.finish) }
+    }
   }
 
   init(
-    _ path: String, at places: String..., takes request: MessageForm,
-    answers answer: MessageForm, once: Bool = false,
-    stream: @escaping @Sendable (Questions, any CallOutput) -> any OpenCall
+    _ path: String, at places: String..., takes request: MessageForm, answers answer: MessageForm,
+    stream: @escaping @Sendable (CallContext, any CallOutput) -> any CallHandler
   ) {
-    self.path = path
-    self.places = places
-    self.request = request
-    self.answer = answer
-    kind = .stream(stream)
-    answersOnce = once
-    access = .user
-  }
-
-  func begin(_ questions: Questions, _ output: any CallOutput) -> any OpenCall {
-    switch kind {
-    case .unary(let method): UnaryCall(method, questions, output)
-    case .stream(let open): open(questions, output)
-    }
+    (self.path, self.places, self.request, self.answer) = (path, places, request, answer)
+    (access, answersOnce, isLongLived) = (.user, false, true)
+    begin = stream
   }
 }

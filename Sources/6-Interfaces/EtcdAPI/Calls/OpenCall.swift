@@ -1,79 +1,134 @@
 internal import BinaryCodec
+internal import ClientProtocol
+internal import ClientServices
+internal import Determinism
 
-/// A call that a client has made, from the side that answers it. On the server's event loop.
-protocol OpenCall: AnyObject {
-  func hear(_ message: Bytes)
+/// One call, over gRPC or as JSON. It authenticates the client, passes the messages to the method,
+/// and ends the request's context when either side ends the call.
+final class OpenCall: CallOutput {
+  private let method: Method
+  private var output: (any CallOutput)?
+  private var context: RequestContext?
+  private var handler: (any CallHandler)?
+  /// What arrives during authentication.
+  private var backlog: [Bytes] = []
+  private var hasInputEnded = false
+
+  /// - Parameter timeout: the client's deadline, if it has one.
+  init(
+    _ method: Method, on server: EtcdServer, timeout: TimeSpan?, _ credential: Credential?,
+    to output: any CallOutput
+  ) {
+    self.method = method
+    self.output = output
+    server.services.authenticate(
+      credential, as: method.access, action: method.path, isWanted: { self.output != nil }
+    ) { result in
+      guard self.output != nil else { return }
+      switch result {
+      case .success(let caller): self.begin(on: server, as: caller, timeout: timeout)
+      case .failure(let error): self.end(credential == nil ? .noUserName : Status(error))
+      }
+    }
+  }
+
+  /// Whether it may go on for as long as the client stays.
+  var isLongLived: Bool { method.isLongLived }
+
+  /// Whether whole messages are kept instead of being processed.
+  var buffersInput: Bool { handler == nil || handler is UnaryCall }
+
+  private func begin(on server: EtcdServer, as caller: Caller?, timeout: TimeSpan?) {
+    let context = RequestContext(
+      server.services, caller: caller,
+      timeout: isLongLived ? Limits.timeout : min(timeout ?? Limits.timeout, Limits.timeoutMost))
+    if let timeout, !isLongLived { context.limitDuration(to: timeout) }
+    self.context = context
+    handler = method.begin(CallContext(server: server, request: context), self)
+    let messages = backlog
+    backlog = []
+    for message in messages { handler?.receive(message) }
+    if hasInputEnded { handler?.inputEnded() }
+  }
+
+  func receive(_ message: Bytes) {
+    guard output != nil else { return }
+    if let handler { handler.receive(message) } else { backlog.append(message) }
+  }
+
   /// The client sends nothing more; it may go on listening.
-  func inputEnded()
-  /// Nobody listens any more. Not called after the call has ended by itself.
-  func stop()
-  /// Whether it would go on for ever.
-  var endsOnlyWithClient: Bool { get }
+  func inputEnded() {
+    hasInputEnded = true
+    handler?.inputEnded()
+  }
+
+  /// The client has cancelled the call, or is gone.
+  func stop() {
+    (output, handler, backlog) = (nil, nil, [])
+    context.take()?.end()
+  }
+
+  func send(_ message: [UInt8], taken: (() -> Void)?) { output?.send(message, taken: taken) }
+
+  func end(_ status: Status) {
+    let output = output
+    stop()
+    output?.end(status)
+  }
 }
 
-/// Where the answers of a call go, whichever way it came.
+/// What a method does with the messages of one call. Its context undoes whatever it starts.
+protocol CallHandler: AnyObject {
+  func receive(_ message: Bytes)
+  func inputEnded()
+}
+
+/// Where the responses of a call go, whichever way it came.
 protocol CallOutput: AnyObject {
   /// - Parameter taken: called when the client has room for more.
   func send(_ message: [UInt8], taken: (() -> Void)?)
-  /// The last word; nothing is sent after it.
+  /// Nothing is sent after it.
   func end(_ status: Status)
 }
 
 extension CallOutput {
   func send(_ message: [UInt8]) { send(message, taken: nil) }
+
+  /// The only response, or an error.
+  func finish(_ result: Result<[UInt8], Status>) {
+    switch result {
+    case .success(let response):
+      send(response)
+      end(.ok)
+    case .failure(let status): end(status)
+    }
+  }
 }
 
-/// One message, one answer.
-final class UnaryCall: OpenCall {
+/// A call whose client sends exactly one message.
+final class UnaryCall: CallHandler {
   typealias Answer = (Result<[UInt8], Status>) -> Void
-  typealias Method = (Questions, Bytes, @escaping Answer) throws(Status) -> Void
 
-  let endsOnlyWithClient = false
-  private let method: Method
-  private let questions: Questions
-  private var output: (any CallOutput)?
+  private let output: any CallOutput
+  private let start: (Bytes) throws(Status) -> Void
   private var message: Bytes?
 
-  init(_ method: @escaping Method, _ questions: Questions, _ output: any CallOutput) {
-    self.method = method
-    self.questions = questions
+  init(_ output: any CallOutput, start: @escaping (Bytes) throws(Status) -> Void) {
     self.output = output
+    self.start = start
   }
 
-  func hear(_ message: Bytes) {
+  func receive(_ message: Bytes) {
     guard self.message == nil else {
-      return finish(.failure(Status(.internalError, "this call takes one message")))
+      return output.end(Status(.invalidArgument, "this call takes one message"))
     }
     self.message = message
   }
 
   func inputEnded() {
-    guard output != nil else { return }
-    guard let message else {
-      return finish(.failure(Status(.internalError, "the message is missing")))
+    guard let message = message.take() else {
+      return output.end(Status(.invalidArgument, "the request message is missing"))
     }
-    self.message = []
-    var questions = questions
-    questions.call = self
-    do throws(Status) {
-      try method(questions, message) { self.finish($0) }
-    } catch {
-      finish(.failure(error))
-    }
-  }
-
-  func stop() { output = nil }
-
-  var isOver: Bool { output == nil }
-
-  private func finish(_ result: Result<[UInt8], Status>) {
-    guard let output else { return }
-    self.output = nil
-    switch result {
-    case .success(let answer):
-      output.send(answer)
-      output.end(.ok)
-    case .failure(let status): output.end(status)
-    }
+    do throws(Status) { try start(message) } catch { output.end(error) }
   }
 }

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import NIOCore
 internal import NIOHPACK
 internal import NIOHTTP2
@@ -20,11 +21,11 @@ final class GRPCConnection: ChannelInboundHandler {
   private var silence = 0
 
   /// What the connection itself says of the client.
-  private let proof: Proof?
+  private let credential: Credential?
 
-  init(_ server: EtcdServer, _ proof: Proof?) {
+  init(_ server: EtcdServer, _ credential: Credential?) {
     self.server = server
-    self.proof = proof
+    self.credential = credential
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
@@ -93,10 +94,11 @@ final class GRPCConnection: ChannelInboundHandler {
         throw Status(
           .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(coding)\"")
       }
-      guard !isBackedUp, !server.desk.isFull else { throw .tooManyRequests }
-      if head.needsLeader, server.desk.port.leader == nil { throw .noLeader }
+      guard !isBackedUp else { throw .tooManyRequests }
+      if head.needsLeader, server.node.leader == nil { throw .noLeader }
       stream.begin(
-        try server.open(head.path, patience: try head.patience(), head.proof ?? proof, to: stream))
+        try server.open(
+          head.path, timeout: try head.timeout(), head.credential ?? credential, to: stream))
     } catch {
       return stream.end(error)
     }

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import NIOHPACK
 
 /// What the head of a request says, read in one pass. HTTP/2 has its names in lower case.
@@ -9,7 +10,7 @@ struct GRPCRequestHead {
   private(set) var needsLeader = false
   /// How its messages are compressed; nil: not at all.
   private(set) var coding: String?
-  private var timeout: String?
+  private var timeoutText: String?
   private var token: String?
 
   init(_ headers: HPACKHeaders) {
@@ -20,7 +21,7 @@ struct GRPCRequestHead {
       case 7 where name == ":method": isPost = value == "POST"
       case 9 where name == "hasleader": needsLeader = value == "true"
       case 12 where name == "content-type": isGRPC = value.hasPrefix("application/grpc")
-      case 12 where name == "grpc-timeout": timeout = value
+      case 12 where name == "grpc-timeout": timeoutText = value
       case 13 where name == "grpc-encoding": coding = value == "identity" ? nil : value
       case 13 where name == "authorization": token = token ?? value
       default: break
@@ -28,8 +29,8 @@ struct GRPCRequestHead {
     }
   }
 
-  /// What the client shows to say who he is: a token, which etcd's clients send in either field.
-  var proof: Proof? {
+  /// etcd's clients send their token in either field.
+  var credential: Credential? {
     guard let text = token else { return nil }
     for (scheme, isBasic) in [("Basic ", true), ("Bearer ", false)] where text.hasPrefix(scheme) {
       let rest = Array(text.utf8.dropFirst(scheme.utf8.count))[...]
@@ -39,10 +40,10 @@ struct GRPCRequestHead {
   }
 
   /// Milliseconds that a client waits: up to eight digits and a unit. Nil when it names none.
-  func patience() throws(Status) -> UInt32? {
-    guard let text = timeout else { return nil }
+  func timeout() throws(Status) -> UInt32? {
+    guard let text = timeoutText else { return nil }
     guard let number = UInt64(text.dropLast()), text.utf8.count <= 9, let unit = text.utf8.last
-    else { throw Status(.internalError, "malformed grpc-timeout") }
+    else { throw Status(.invalidArgument, "malformed grpc-timeout") }
     let milliseconds: UInt64
     switch unit {
     case UInt8(ascii: "H"): milliseconds = number * 3_600_000
@@ -51,7 +52,7 @@ struct GRPCRequestHead {
     case UInt8(ascii: "m"): milliseconds = number
     case UInt8(ascii: "u"): milliseconds = number / 1000
     case UInt8(ascii: "n"): milliseconds = number / 1_000_000
-    case _: throw Status(.internalError, "malformed grpc-timeout")
+    case _: throw Status(.invalidArgument, "malformed grpc-timeout")
     }
     return UInt32(clamping: max(1, milliseconds))
   }

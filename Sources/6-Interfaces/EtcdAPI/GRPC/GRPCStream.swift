@@ -8,7 +8,7 @@ final class GRPCStream: CallOutput {
   let id: HTTP2StreamID
   private unowned let connection: GRPCConnection
   private var decoder = MessageDecoder()
-  private var call: (any OpenCall)?
+  private var call: OpenCall?
   private var hasAnswered = false
   private var isOver = false
   /// Bytes that came since the client was last told to go on.
@@ -26,7 +26,7 @@ final class GRPCStream: CallOutput {
     self.needsLeader = needsLeader
   }
 
-  func begin(_ call: any OpenCall) { self.call = call }
+  func begin(_ call: OpenCall) { if !isOver { self.call = call } }
 
   func receive(_ part: ByteBuffer, isLast: Bool) {
     guard !isOver else { return }
@@ -34,7 +34,7 @@ final class GRPCStream: CallOutput {
     received += part.readableBytes
     do throws(Status) {
       if connection.isBackedUp { throw .tooManyRequests }
-      while let message = try decoder.next() { call?.hear(message) }
+      while let message = try decoder.next() { call?.receive(message) }
       if !isLast { try hold(part.readableBytes) }
     } catch {
       return fail(error)
@@ -48,7 +48,7 @@ final class GRPCStream: CallOutput {
   /// A call of one message keeps that until the client ends its side.
   private func hold(_ count: Int) throws(Status) {
     guard let call else { return }
-    unfinished = call.endsOnlyWithClient ? decoder.count : unfinished + count
+    unfinished = call.buffersInput ? unfinished + count : decoder.count
     if unfinished > 0, connection.server.unfinishedBytes > Limits.unfinishedBytes {
       throw .tooManyRequests
     }
@@ -76,7 +76,7 @@ final class GRPCStream: CallOutput {
   }
 
   /// The node stops: what would go on for long ends, and goes on at another node.
-  func drain() { if call?.endsOnlyWithClient == true { fail(.stopped) } }
+  func drain() { if call?.isLongLived == true { fail(.stopped) } }
 
   func send(_ message: [UInt8], taken: (() -> Void)?) {
     guard !isOver else { return }

@@ -14,7 +14,7 @@ package final class DocumentCall {
   }
 
   private let method: Method
-  private var call: (any OpenCall)?
+  private var call: OpenCall?
   private var pieces: [(piece: Piece, taken: (() -> Void)?)] = []
   private var waiting: ((Piece) -> Void)?
   private var hasAnswered = false
@@ -23,17 +23,17 @@ package final class DocumentCall {
   init(_ method: Method) { self.method = method }
 
   /// Whether the answer goes on for as long as the client listens.
-  package var goesOn: Bool { call?.endsOnlyWithClient ?? false }
+  package var goesOn: Bool { call?.isLongLived ?? false }
 
   /// - Parameter body: one document, or several for a call that takes more.
-  func begin(_ body: Bytes, _ open: (any CallOutput) throws(Status) -> any OpenCall) {
-    let call: any OpenCall
+  func begin(_ body: Bytes, _ open: (any CallOutput) throws(Status) -> OpenCall) {
+    let call: OpenCall
     do throws(Status) { call = try open(self) } catch { return end(error) }
     if !isOver { self.call = call }
     do throws(JSONFault) {
       for document in try Self.documents(in: body) {
         var json = JSONScanner(document)
-        call.hear(try method.request.message(from: &json)[...])
+        call.receive(try method.request.message(from: &json)[...])
       }
     } catch {
       end(Status(.invalidArgument, "\(error)"))

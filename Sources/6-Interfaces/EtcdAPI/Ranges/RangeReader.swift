@@ -22,7 +22,7 @@ final class RangeReader {
     var count: UInt64?
   }
 
-  private let questions: Questions
+  private let context: CallContext
   private let byteLimit: Int
   private let completion: Completion
   private var collector: RangeCollector
@@ -35,9 +35,9 @@ final class RangeReader {
   private var restarts: Int?
 
   init(
-    _ job: Job, _ questions: Questions, byteLimit: Int, _ completion: @escaping Completion
+    _ job: Job, _ context: CallContext, byteLimit: Int, _ completion: @escaping Completion
   ) throws(Status) {
-    self.questions = questions
+    self.context = context
     self.byteLimit = byteLimit
     self.completion = completion
     collector = RangeCollector(job.request)
@@ -50,19 +50,19 @@ final class RangeReader {
     if query.revision == nil { restarts = Limits.readAttempts - 1 }
   }
 
-  /// Reads one job after another. Their results share `Desk.transactionResponseBytes`.
+  /// Reads one job after another. Their results share `EtcdServer.transactionResponseBytes`.
   static func read(
-    _ jobs: ArraySlice<Job>, _ questions: Questions, after done: [RangeResult] = [],
+    _ jobs: ArraySlice<Job>, _ context: CallContext, after done: [RangeResult] = [],
     holding bytes: Int = 0, _ completion: @escaping (Result<[RangeResult], Status>) -> Void
   ) {
     guard let job = jobs.first else { return completion(.success(done)) }
-    let limit = questions.desk.transactionResponseBytes
+    let limit = context.server.transactionResponseBytes
     do throws(Status) {
-      try RangeReader(job, questions, byteLimit: limit - bytes) { result in
+      try RangeReader(job, context, byteLimit: limit - bytes) { result in
         switch result {
         case .success((let range, _)):
           read(
-            jobs.dropFirst(), questions, after: done + [range],
+            jobs.dropFirst(), context, after: done + [range],
             holding: bytes + range.items.responseBytes, completion)
         case .failure(.responseTooLarge(limit - bytes)):
           completion(.failure(.responseTooLarge(limit)))
@@ -77,12 +77,11 @@ final class RangeReader {
   func start() { requestPage(collector.request.isSerializable ? .stale : .linearizable) }
 
   private func requestPage(_ consistency: Consistency) {
-    guard !questions.isCancelled else { return }
-    questions.ask(.read(query, consistency), minIndex: first?.index) { self.receive($0) }
+    context.submit(.read(query, consistency), minIndex: first?.index) { self.receive($0) }
   }
 
   private func receive(_ reply: ClientReply) {
-    guard case .range(let page) = reply.body else { return fail(reply.body.failure) }
+    guard case .range(let page) = reply.body else { return fail(reply.body.status) }
     let first = first ?? (header(of: reply, page), reply.stamp.index, page.readRevision)
     let count = count ?? page.count
     (self.first, self.count) = (first, count)
@@ -97,7 +96,7 @@ final class RangeReader {
   }
 
   private func header(of reply: ClientReply, _ page: RangeResult) -> Header {
-    questions.header(of: reply, at: collector.request.revision > 0 ? nil : page.readRevision)
+    context.header(of: reply, at: collector.request.revision > 0 ? nil : page.readRevision)
   }
 
   /// Points the query at the next page; false if there is none.

@@ -1,31 +1,29 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// `etcdserverpb.Auth`: users, roles and tokens. The cluster's own are meant, which `/v1` and kvctl
 /// know, too.
 enum AuthService {
-  static func signIn(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+  static func logIn(
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try AuthRequest(message)
-    guard questions.desk.door.isClosed, let keeper = questions.desk.door.keeper else {
-      throw .noAuthentication
-    }
-    keeper.signIn(request.first, request.password) { result in
-      switch result {
-      case .success(let signIn):
-        answer(.success(questions.answer { $0.write(2, signIn.token) }))
-      case .failure(let error) where error.code == .unauthenticated:
-        answer(.failure(.wrongPassword))
-      case .failure(let error): answer(.failure(Status(error)))
+    // After "not enabled" a client goes on without a token, so a lagging node must not say it.
+    context.request.services.checkRequirement(expected: true) { isRequired in
+      guard isRequired else { return answer(.failure(.noAuthentication)) }
+      context.request.logIn(request.first, password: request.password) { result in
+        answer(
+          result.map { token in context.response { $0.write(2, token.text) } }
+            .mapError { $0.code == .unauthenticated ? .wrongPassword : Status($0) })
       }
     }
   }
 
   static func status(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    questions.readRights(answer) { view, writer throws(Status) in
+    context.readRights(answer) { view, writer throws(Status) in
       writer.write(2, view.isEnabled)
       writer.write(3, view.changes)
     }
@@ -34,60 +32,58 @@ enum AuthService {
   /// Done by changes that the request alone decides.
   static func changing(
     _ changes: @escaping @Sendable (AuthRequest) throws(Status) -> [RightsChange]
-  ) -> @Sendable (Questions, Bytes, @escaping UnaryCall.Answer) throws(Status) -> Void {
-    { questions, message, answer throws(Status) in
-      questions.change(try changes(try AuthRequest(message)), answer)
+  ) -> @Sendable (CallContext, Bytes, @escaping UnaryCall.Answer) throws(Status) -> Void {
+    { context, message, answer throws(Status) in
+      let operation = Command.Operation.rights(try changes(try AuthRequest(message)))
+      context.request.write(operation, WriteOptions(), context.acknowledge(answer))
     }
   }
 
   static func addUser(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try AuthRequest(message)
     guard !request.first.isEmpty else { throw .noUserName }
-    let user = request.first
-    guard !request.hasNoPassword else {
-      return questions.change([.addUser(user, password: nil)], answer)
-    }
-    questions.record(request, answer) { [.addUser(user, password: $0)] }
+    context.request.addUser(
+      request.first, password: request.hasNoPassword ? nil : request.password, roles: [],
+      context.acknowledge(answer))
   }
 
   static func changePassword(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try AuthRequest(message)
-    let user = request.first
-    questions.record(request, answer) { [.setPassword(user, $0)] }
+    context.request.setPassword(
+      of: request.first, to: request.password, context.acknowledge(answer))
   }
 
   static func user(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let name = try AuthRequest(message).first
-    questions.readRights(answer) { view, writer throws(Status) in
+    context.readRights(answer) { view, writer throws(Status) in
       guard let user = view.users.first(where: { $0.name == name }) else {
-        throw view.isWhole ? .noSuchUser : .forbidden
+        throw view.isWhole ? .noSuchUser : context.deny("UserGet")
       }
       for role in user.roles { writer.writeElement(2, Array(role.utf8)[...]) }
     }
   }
 
   static func users(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    questions.readRights(answer) { view, writer throws(Status) in
-      guard view.isWhole else { throw .forbidden }
+    context.readRights(answer) { view, writer throws(Status) in
       for user in view.users { writer.writeElement(2, Array(user.name.utf8)[...]) }
     }
   }
 
   static func role(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let name = try AuthRequest(message).first
-    questions.readRights(answer) { view, writer throws(Status) in
+    context.readRights(answer) { view, writer throws(Status) in
       guard let role = view.roles.first(where: { $0.name == name }) else {
-        throw view.isWhole ? .noSuchRole : .forbidden
+        throw view.isWhole ? .noSuchRole : context.deny("RoleGet")
       }
       for permission in role.permissions {
         writer.write(2) { $0.write(permission) }
@@ -96,54 +92,38 @@ enum AuthService {
   }
 
   static func roles(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    questions.readRights(answer) { view, writer throws(Status) in
-      guard view.isWhole else { throw .forbidden }
+    context.readRights(answer) { view, writer throws(Status) in
       for role in view.roles { writer.writeElement(2, Array(role.name.utf8)[...]) }
     }
   }
 }
 
-extension Questions {
-  fileprivate func answer(_ body: (inout FieldWriter) -> Void = { _ in }) -> [UInt8] {
-    var writer = FieldWriter()
-    writer.write(header)
-    body(&writer)
-    return writer.bytes
-  }
-
-  fileprivate func change(_ changes: [RightsChange], _ answer: @escaping UnaryCall.Answer) {
-    write(Command(.rights(changes))) { result in
-      answer(
-        result.map { _, header in
-          var writer = FieldWriter()
-          writer.write(header)
-          return writer.bytes
-        })
-    }
-  }
-
-  fileprivate func record(
-    _ request: AuthRequest, _ answer: @escaping UnaryCall.Answer,
-    _ changes: @escaping (PasswordRecord) -> [RightsChange]
-  ) {
-    guard let keeper = desk.door.keeper else { return answer(.failure(.stopped)) }
-    keeper.record(request.password) { result in
+extension CallContext {
+  fileprivate func acknowledge(_ answer: @escaping UnaryCall.Answer) -> Completion<CommandResult> {
+    { result in
       switch result {
-      case .success(let record): change(changes(record), answer)
+      case .success(let done): afterApplying { answer(.success(response(at: done.revision))) }
       case .failure(let error): answer(.failure(Status(error)))
       }
     }
+  }
+
+  fileprivate func deny(_ method: String) -> Status {
+    let error = ClientError(.forbidden(.everything))
+    request.services.recordDenial(
+      error, of: "/etcdserverpb.Auth/" + method, to: request.caller?.name)
+    return Status(error)
   }
 
   fileprivate func readRights(
     _ answer: @escaping UnaryCall.Answer,
     _ write: @escaping (RightsView, inout FieldWriter) throws(Status) -> Void
   ) {
-    ask(.examine(.rights, .linearizable)) { reply in
+    submit(.examine(.rights, .linearizable)) { reply in
       guard case .found(.rights(let view)) = reply.body else {
-        return answer(.failure(reply.body.failure))
+        return answer(.failure(reply.body.status))
       }
       var writer = FieldWriter()
       writer.write(header(of: reply))

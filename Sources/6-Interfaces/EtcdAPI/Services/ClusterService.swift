@@ -6,25 +6,25 @@ internal import RaftTypes
 /// `etcdserverpb.Cluster`. New members come by `kvctl member add`, which knows their disks.
 enum ClusterService {
   static func list(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    questions.ask(.membership) { answer(Self.answer($0, questions)) }
+    context.submit(.membership) { answer(Self.answer($0, context)) }
   }
 
   static func remove(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    change(.remove(try node(message)), questions, answer)
+    change(.remove(try node(message)), context, answer)
   }
 
   static func promote(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    change(.promote(try node(message)), questions, answer)
+    change(.promote(try node(message)), context, answer)
   }
 
   static func refuse(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     throw Status(
       .unimplemented,
@@ -36,23 +36,23 @@ enum ClusterService {
   }
 
   private static func change(
-    _ change: MembershipChange, _ questions: Questions, _ answer: @escaping UnaryCall.Answer
+    _ change: MembershipChange, _ context: CallContext, _ answer: @escaping UnaryCall.Answer
   ) {
-    questions.ask(.changeMembership(change)) { reply in
-      if reply.body.failure.code == .notFound { return answer(.failure(.noSuchMember)) }
-      answer(Self.answer(reply, questions))
+    context.submit(.changeMembership(change)) { reply in
+      if reply.body.status.code == .notFound { return answer(.failure(.noSuchMember)) }
+      answer(Self.answer(reply, context))
     }
   }
 
   private static func answer(
-    _ reply: ClientReply, _ questions: Questions
+    _ reply: ClientReply, _ context: CallContext
   ) -> Result<[UInt8], Status> {
-    guard case .membership(let view) = reply.body else { return .failure(reply.body.failure) }
+    guard case .membership(let view) = reply.body else { return .failure(reply.body.status) }
     var writer = FieldWriter(capacity: 256)
-    var header = questions.header(of: reply)
+    var header = context.header(of: reply)
     header.revision = nil
     writer.write(header)
-    let scheme = questions.port.isEncrypted ? "https" : "http"
+    let scheme = context.node.isEncrypted ? "https" : "http"
     for member in view.membership.members.values {
       writer.write(2) {
         $0.write(1, member.id.number)

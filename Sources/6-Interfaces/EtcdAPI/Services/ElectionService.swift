@@ -1,20 +1,85 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
+internal import RaftTypes
 
-/// What `v3lockpb.Lock` and `v3electionpb.Election` do beside waiting for one's turn.
+/// `v3lockpb.Lock` and `v3electionpb.Election`.
 enum ElectionService {
-  static func unlock(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+  static func lock(
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    let key = try PlaceRequest(message).name
+    acquire(try CampaignRequest(message), context, answer) { grant, writer in
+      writer.write(2, grant.key)
+    }
+  }
+
+  static func campaign(
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+  ) throws(Status) {
+    acquire(try CampaignRequest(message), context, answer) { grant, writer in
+      LeaderKey(
+        name: grant.name, key: grant.key, revision: Int64(bitPattern: grant.token.number),
+        lease: Int64(bitPattern: grant.lease.number)
+      ).write(2, to: &writer)
+    }
+  }
+
+  private static func acquire(
+    _ request: CampaignRequest, _ context: CallContext, _ answer: @escaping UnaryCall.Answer,
+    render: @escaping (LockAcquisition.Grant, inout FieldWriter) -> Void
+  ) {
+    let lease: LockAcquisition.Lease =
+      request.lease == 0
+      ? .new(
+        context.request.services.newLeaseID(), timeToLive: Limits.sessionSeconds * 1000,
+        idempotencyKey: nil)
+      : .existing(LeaseID(UInt64(bitPattern: request.lease)))
+    let acquisition = LockAcquisition(request.queue, value: request.value, lease: lease)
+    LockWaiter.acquire(acquisition, LockWaiter.Options(), in: context.request) { result in
+      answer(
+        result.mapError(Status.init).map { grant in
+          context.response(at: context.request.stamp.revision) { render(grant, &$0) }
+        })
+    }
+  }
+
+  static func observe(
+    _ context: CallContext, _ message: Bytes, to output: any CallOutput
+  ) throws(Status) {
+    let observer = ElectionObserver(
+      try CampaignRequest(message).queue, .init(waitsForLeader: true), in: context.request)
+    func forward() {
+      observer.next { event in
+        switch event {
+        case .ended(let error): output.end(error.map(Status.init) ?? .stopped)
+        case .changes(let changes):
+          // etcd reports no vacancy.
+          let responses = changes.compactMap { change in
+            change.leader.map { leader in
+              context.response(at: change.revision) { $0.write(2, leader) }
+            }
+          }
+          guard let last = responses.last else { return forward() }
+          for response in responses.dropLast() { output.send(response) }
+          output.send(last, taken: forward)
+        }
+      }
+    }
+    forward()
+  }
+
+  static func unlock(
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+  ) throws(Status) {
+    let key = try CampaignRequest(message).name
     guard !key.isEmpty else { throw .noKey }
-    questions.write(Command(.delete(Delete(range: .key(key))))) { result in
+    context.write(.delete(Delete(range: .key(key)))) { result in
       answer(result.map { _, header in alone(header) })
     }
   }
 
   static func proclaim(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try LeaderRequest(message)
     guard let leader = request.leader else { throw noLeaderField }
@@ -22,42 +87,48 @@ enum ElectionService {
     let put = Put(key: leader.key, value: request.value, lease: lease)
     let transaction = Transaction(
       compare: [leader.isUnchanged], success: [.put(put)], failure: [])
-    change(transaction, questions, answer)
+    change(transaction, context, answer)
   }
 
   static func resign(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     guard let leader = try LeaderRequest(message).leader else { throw noLeaderField }
     let delete = Delete(range: .key(leader.key))
     let transaction = Transaction(
       compare: [leader.isUnchanged], success: [.delete(delete)], failure: [])
-    questions.write(Command(.transaction(transaction))) { result in
+    context.write(.transaction(transaction)) { result in
       answer(result.map { _, header in alone(header) })
     }
   }
 
   static func leader(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    let places = KeyRange.prefix(try PlaceRequest(message).name + "/".utf8)
-    questions.ask(.read(RangeQuery(range: places), .linearizable)) { reply in
-      guard case .range(let page) = reply.body else { return answer(.failure(reply.body.failure)) }
-      guard !page.more else { return answer(.failure(.queueTooLong)) }
-      guard let first = page.items.oldest else {
+    let queue = try CampaignRequest(message).queue
+    context.submit(.read(queue.query, .linearizable)) { reply in
+      let page: RangeResult
+      let leader: KeyValue?
+      do throws(ClientError) {
+        page = try reply.body.page()
+        leader = try queue.load(page).entries.first
+      } catch {
+        return answer(.failure(Status(error)))
+      }
+      guard let first = leader else {
         return answer(.failure(Status(.unknown, "election: no leader")))
       }
       var writer = FieldWriter()
-      writer.write(questions.header(of: reply, at: page.readRevision))
+      writer.write(context.header(of: reply, at: page.readRevision))
       writer.write(2, first)
       answer(.success(writer.bytes))
     }
   }
 
   private static func change(
-    _ transaction: Transaction, _ questions: Questions, _ answer: @escaping UnaryCall.Answer
+    _ transaction: Transaction, _ context: CallContext, _ answer: @escaping UnaryCall.Answer
   ) {
-    questions.write(Command(.transaction(transaction))) { result in
+    context.write(.transaction(transaction)) { result in
       switch result {
       case .failure(let status): answer(.failure(status))
       case .success((let result, let header)):
@@ -75,10 +146,9 @@ enum ElectionService {
     return writer.bytes
   }
 
-  private static let noLeaderField = Status(.unknown, "\"leader\" field must be provided")
+  private static let noLeaderField = Status(.invalidArgument, "\"leader\" field must be provided")
 }
 
-extension [KeyValue] {
-  /// Whoever leads: the first that came.
-  var oldest: KeyValue? { self.min { $0.createRevision < $1.createRevision } }
+extension CampaignRequest {
+  fileprivate var queue: LockQueue { LockQueue(name, scope: .prefix) }
 }

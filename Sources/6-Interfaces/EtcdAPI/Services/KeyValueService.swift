@@ -4,10 +4,10 @@ internal import ClientProtocol
 /// `etcdserverpb.KV`.
 enum KeyValueService {
   static func range(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let job = RangeReader.Job(request: try RangeRequest(message))
-    try RangeReader(job, questions, byteLimit: Limits.responseBytes) { result in
+    try RangeReader(job, context, byteLimit: Limits.responseBytes) { result in
       answer(
         result.map { range, header in
           var writer = FieldWriter(capacity: 64 + range.items.responseBytes)
@@ -19,24 +19,24 @@ enum KeyValueService {
   }
 
   static func put(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try PutRequest(message)
     guard !request.keepsValue, !request.keepsLease else {
-      return try transaction(of: .put(request), questions, answer).start()
+      return try transaction(of: .put(request), context, answer).start()
     }
-    questions.write(Command(.put(try request.put()))) { result in
+    context.write(.put(try request.put())) { result in
       answer(result.map { result, header in response(header, result.outcome) })
     }
   }
 
   static func deleteRange(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try DeleteRangeRequest(message)
-    questions.write(Command(.delete(try request.delete()))) { result in
+    context.write(.delete(try request.delete())) { result in
       if case .failure(.previousTooLarge) = result {
-        return transaction(of: .delete(request), questions, answer).startWithoutPrevious()
+        return transaction(of: .delete(request), context, answer).startWithoutPrevious()
       }
       answer(result.map { result, header in response(header, result.outcome) })
     }
@@ -56,9 +56,9 @@ enum KeyValueService {
 
   /// Runs a put or a delete that needs more than one request to the store.
   private static func transaction(
-    of step: TxnRequest.Step, _ questions: Questions, _ answer: @escaping UnaryCall.Answer
+    of step: TxnRequest.Step, _ context: CallContext, _ answer: @escaping UnaryCall.Answer
   ) -> TransactionCall {
-    TransactionCall(TxnRequest(step), questions) { result in
+    TransactionCall(TxnRequest(step), context) { result in
       answer(
         result.flatMap { outcome, _, header -> Result<[UInt8], Status> in
           switch outcome.steps.first {
@@ -72,9 +72,9 @@ enum KeyValueService {
   }
 
   static func transaction(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    try TransactionCall(try TxnRequest(message), questions) { result in
+    try TransactionCall(try TxnRequest(message), context) { result in
       answer(
         result.map { outcome, revision, header in
           var writer = FieldWriter()
@@ -87,7 +87,7 @@ enum KeyValueService {
   }
 
   static func compact(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try CompactionRequest(message)
     let done = { (header: Header) in
@@ -97,12 +97,12 @@ enum KeyValueService {
     }
     guard request.revision > 0 else {
       // Once, on a store that was never compacted.
-      guard request.revision == 0, questions.port.oldestRevision <= Revision(1) else {
+      guard request.revision == 0, context.node.oldestRevision <= Revision(1) else {
         throw .compacted
       }
-      return done(questions.header)
+      return done(context.header)
     }
-    questions.write(Command(.compact(Revision(UInt64(request.revision))))) { result in
+    context.write(.compact(Revision(UInt64(request.revision)))) { result in
       switch result {
       case .success((_, let header)): done(header)
       case .failure(let status): answer(.failure(status))

@@ -1,53 +1,39 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// `etcdserverpb.Lease`.
 enum LeaseService {
   static func grant(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try LeaseRequest(message)
     // In a grant the time stands first.
     let (seconds, id) = (request.first, request.second)
     guard seconds <= Limits.leaseSeconds else { throw .longLease }
-    grant(questions, id, seconds: seconds) { result in
+    let grant = LeaseOperation.grant(
+      id: id == 0 ? nil : LeaseID(UInt64(bitPattern: id)),
+      timeToLive: UInt64(max(1, seconds)) * 1000)
+    context.write(.lease(grant)) { result in
       answer(
-        result.map { lease, header in
+        result.flatMap { result, header in
+          guard case .lease(let lease) = result.outcome else {
+            return .failure(.unexpectedResponse)
+          }
           var writer = FieldWriter()
           writer.write(header)
           writer.write(2, lease.id.number)
           writer.write(3, lease.timeToLive / 1000)
-          return writer.bytes
+          return .success(writer.bytes)
         })
     }
   }
 
-  /// - Parameter id: 0: a free one. Those are drawn here, as long as etcd's: 63 bits.
-  static func grant(
-    _ questions: Questions, _ id: Int64, seconds: Int64,
-    _ then: @escaping (Result<(LeaseView, Header), Status>) -> Void
-  ) {
-    let wanted = id == 0 ? Int64.random(in: 1 << 56...Int64.max) : id
-    let grant = LeaseOperation.grant(
-      id: LeaseID(UInt64(bitPattern: wanted)), timeToLive: UInt64(max(1, seconds)) * 1000)
-    questions.write(Command(.lease(grant))) { result in
-      switch result {
-      case .failure(.leaseExists) where id == 0: Self.grant(questions, 0, seconds: seconds, then)
-      case .failure(let status): then(.failure(status))
-      case .success((let result, let header)):
-        guard case .lease(let lease) = result.outcome else {
-          return then(.failure(.unexpectedResponse))
-        }
-        then(.success((lease, header)))
-      }
-    }
-  }
-
   static func revoke(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let lease = try LeaseRequest(message).lease
-    questions.write(Command(.lease(.revoke(lease)))) { result in
+    context.write(.lease(.revoke(lease))) { result in
       answer(
         result.map { _, header in
           var writer = FieldWriter()
@@ -58,58 +44,59 @@ enum LeaseService {
   }
 
   static func timeToLive(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    ask(questions, try LeaseRequest(message), [], answer)
-  }
-
-  /// Shows a lease, with its keys if they are wanted: these come page by page.
-  private static func ask(
-    _ questions: Questions, _ request: LeaseRequest, _ before: [Bytes],
-    _ answer: @escaping UnaryCall.Answer
-  ) {
-    guard !questions.isCancelled else { return }
-    let question = Examination.lease(request.lease, keysAfter: before.last ?? [])
-    questions.ask(.examine(question, .linearizable)) { reply in
-      var writer = FieldWriter()
-      writer.write(questions.header(of: reply))
-      writer.write(2, request.first)
-      switch reply.body {
-      case .found(.lease(let lease, let more)):
-        let keys = request.second == 0 ? [] : before + lease.keys
-        if more, !keys.isEmpty { return ask(questions, request, keys, answer) }
+    let request = try LeaseRequest(message)
+    let respond: Completion<LeaseView> = { result in
+      if case .failure(let error) = result, error.code != .leaseNotFound {
+        return answer(.failure(Status(error)))
+      }
+      let response = context.response { writer in
+        writer.write(2, request.first)
+        guard case .success(let lease) = result else { return writer.write(3, Int64(-1)) }
         writer.write(3, lease.left / 1000)
         writer.write(4, lease.timeToLive / 1000)
-        for key in keys { writer.writeElement(5, key) }
-      case let body:
-        guard body.failure.code == .notFound else {
-          return answer(.failure(body.failure))
-        }
-        writer.write(3, Int64(-1))
+        for key in lease.keys { writer.writeElement(5, key) }
       }
-      answer(.success(writer.bytes))
+      answer(.success(response))
+    }
+    guard request.second == 0 else { return readKeys(of: request.lease, context, [], respond) }
+    context.request.readTimeToLive(of: request.lease, .linearizable, respond)
+  }
+
+  private static func readKeys(
+    of id: LeaseID, _ context: CallContext, _ before: [Bytes],
+    _ completion: @escaping Completion<LeaseView>
+  ) {
+    context.submit(.examine(.lease(id, keysAfter: before.last ?? []), .linearizable)) { reply in
+      guard case .found(.lease(let lease, let more)) = reply.body else {
+        return completion(.failure(reply.body.failure))
+      }
+      let keys = before + lease.keys
+      if more { return readKeys(of: id, context, keys, completion) }
+      completion(
+        .success(LeaseView(id: id, timeToLive: lease.timeToLive, left: lease.left, keys: keys)))
     }
   }
 
   static func leases(
-    _ questions: Questions, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
+    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    gather(questions, after: nil, []) { answer($0) }
+    gather(context, after: nil, []) { answer($0) }
   }
 
   private static func gather(
-    _ questions: Questions, after last: LeaseID?, _ before: [LeaseID],
+    _ context: CallContext, after last: LeaseID?, _ before: [LeaseID],
     _ answer: @escaping UnaryCall.Answer
   ) {
-    guard !questions.isCancelled else { return }
-    questions.ask(.examine(.leases(after: last), .linearizable)) { reply in
+    context.submit(.examine(.leases(after: last), .linearizable)) { reply in
       guard case .found(.leases(let page, let more)) = reply.body else {
-        return answer(.failure(reply.body.failure))
+        return answer(.failure(reply.body.status))
       }
       let leases = before + page.map(\.id)
-      if more { return gather(questions, after: leases.last, leases, answer) }
+      if more { return gather(context, after: leases.last, leases, answer) }
       var writer = FieldWriter()
-      writer.write(questions.header(of: reply))
+      writer.write(context.header(of: reply))
       for lease in leases { writer.write(2) { $0.write(1, lease.number) } }
       answer(.success(writer.bytes))
     }

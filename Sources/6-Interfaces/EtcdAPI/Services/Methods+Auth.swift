@@ -1,11 +1,12 @@
 internal import ClientProtocol
+internal import ClientServices
 
 extension Methods {
   static let authentication =
     [
       Method(
         "/etcdserverpb.Auth/Authenticate", at: "/auth/authenticate", takes: .passwordRequest,
-        answers: .tokenResponse, for: .everybody, unary: AuthService.signIn),
+        answers: .tokenResponse, for: .anonymous, unary: AuthService.logIn),
       Method(
         "/etcdserverpb.Auth/AuthStatus", at: "/auth/status", answers: .authStatusResponse,
         unary: AuthService.status),
@@ -20,19 +21,19 @@ extension Methods {
   private static let users = [
     Method(
       "/etcdserverpb.Auth/UserAdd", at: "/auth/user/add", takes: .userAddRequest,
-      unary: AuthService.addUser),
+      for: .root, unary: AuthService.addUser),
     Method(
       "/etcdserverpb.Auth/UserGet", at: "/auth/user/get", takes: .nameRequest,
       answers: .rolesResponse, unary: AuthService.user),
     Method(
       "/etcdserverpb.Auth/UserList", at: "/auth/user/list", answers: .usersResponse,
-      unary: AuthService.users),
+      for: .root, unary: AuthService.users),
     Method(
       "/etcdserverpb.Auth/UserDelete", at: "/auth/user/delete", takes: .nameRequest,
       unary: AuthService.changing { [.removeUser($0.first)] }),
     Method(
       "/etcdserverpb.Auth/UserChangePassword", at: "/auth/user/changepw", takes: .passwordRequest,
-      unary: AuthService.changePassword),
+      for: .root, unary: AuthService.changePassword),
     Method(
       "/etcdserverpb.Auth/UserGrantRole", at: "/auth/user/grant", takes: .userRoleRequest,
       unary: AuthService.changing { [.grant(role: $0.role, to: $0.first)] }),
@@ -53,7 +54,7 @@ extension Methods {
       answers: .permissionsResponse, unary: AuthService.role),
     Method(
       "/etcdserverpb.Auth/RoleList", at: "/auth/role/list", answers: .rolesResponse,
-      unary: AuthService.roles),
+      for: .root, unary: AuthService.roles),
     Method(
       "/etcdserverpb.Auth/RoleDelete", at: "/auth/role/delete", takes: .roleRequest,
       unary: AuthService.changing { [.removeRole($0.first)] }),

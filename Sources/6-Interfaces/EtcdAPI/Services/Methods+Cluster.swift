@@ -1,3 +1,5 @@
+internal import ClientServices
+
 extension Methods {
   static let cluster = [
     Method(
@@ -42,21 +44,19 @@ extension Methods {
     Method(
       "/etcdserverpb.Maintenance/Downgrade", at: "/maintenance/downgrade", for: .root,
       unary: MaintenanceService.downgrade),
-    Method("/grpc.health.v1.Health/Check", unary: MaintenanceService.health),
+    Method("/grpc.health.v1.Health/Check", for: .anonymous, unary: MaintenanceService.health),
   ]
 
   static let coordination = [
     Method(
       "/v3lockpb.Lock/Lock", at: "/lock/lock", takes: .lockRequest, answers: .lockResponse,
-      once: true
-    ) { PlaceCall(.lock, $0, $1) },
+      waits: true, unary: ElectionService.lock),
     Method(
       "/v3lockpb.Lock/Unlock", at: "/lock/unlock", takes: .unlockRequest,
       unary: ElectionService.unlock),
     Method(
       "/v3electionpb.Election/Campaign", at: "/election/campaign", takes: .campaignRequest,
-      answers: .campaignResponse, once: true
-    ) { PlaceCall(.leadership, $0, $1) },
+      answers: .campaignResponse, waits: true, unary: ElectionService.campaign),
     Method(
       "/v3electionpb.Election/Proclaim", at: "/election/proclaim", takes: .proclaimRequest,
       unary: ElectionService.proclaim),
@@ -69,6 +69,10 @@ extension Methods {
     Method(
       "/v3electionpb.Election/Observe", at: "/election/observe", takes: .leaderRequest,
       answers: .leaderResponse
-    ) { ElectionWatch($0, $1) },
+    ) { context, output in
+      UnaryCall(output) { message throws(Status) in
+        try ElectionService.observe(context, message, to: output)
+      }
+    },
   ]
 }

@@ -38,7 +38,7 @@ enum Methods {
     Method(
       "/etcdserverpb.Lease/LeaseKeepAlive", at: "/lease/keepalive", takes: .leaseID,
       answers: .keepAliveResponse
-    ) { LeaseKeeping($0, $1) },
+    ) { KeepAliveStream($0, $1) },
     Method(
       "/etcdserverpb.Lease/LeaseTimeToLive", at: "/lease/timetolive", "/kv/lease/timetolive",
       takes: .timeToLiveRequest, answers: .timeToLiveResponse, unary: LeaseService.timeToLive),

@@ -1,63 +1,88 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
+internal import NIOCore
 
-/// `etcdserverpb.Watch`: one stream, any number of watches.
-final class WatchStream: OpenCall {
-  let endsOnlyWithClient = true
-  let questions: Questions
-  private(set) var output: (any CallOutput)?
+/// `etcdserverpb.Watch`: one stream, any number of watches. An error of one cancels only that one.
+final class WatchStream: CallHandler {
+  let context: CallContext
+  let output: any CallOutput
   private var watchers: [Int64: Watcher] = [:]
   private var nextID: Int64 = 0
-  /// Watches that have not said yet how far they are, since the client asked.
+  /// Clients match responses to create requests by their order, so one is served at a time.
+  private var queued = CircularBuffer<WatchCreateRequest>()
+  private var creating: Int64?
+  private var isDraining = false
+  /// Watches that have not reported their progress since the client asked.
   private var owing: Set<Int64> = []
   private var progress: Revision?
-  /// It has asked again meanwhile.
   private var isAskedAgain = false
 
-  init(_ questions: Questions, _ output: any CallOutput) {
-    self.questions = questions
+  init(_ context: CallContext, _ output: any CallOutput) {
+    self.context = context
     self.output = output
   }
 
-  func hear(_ message: Bytes) {
+  func receive(_ message: Bytes) {
     do throws(Status) {
       switch try WatchRequest(message).wish {
       case .none: break
-      case .create(let request): try create(request)
+      case .create(let request):
+        guard queued.count < Limits.queuedWatches else { throw .tooManyRequests }
+        queued.append(request)
+        createQueued()
       case .cancel(let id): cancel(id)
       case .progress: askProgress()
       }
     } catch {
-      end(error)
+      output.end(error)
     }
   }
 
   /// The client goes on listening.
   func inputEnded() {}
 
-  func stop() {
-    output = nil
-    let all = watchers.values
-    watchers = [:]
-    for watcher in all { watcher.stop() }
-  }
-
-  func end(_ status: Status) {
-    let output = output
-    stop()
-    output?.end(status)
-  }
-
   func send(_ response: WatchResponse, taken: (() -> Void)? = nil) {
-    output?.send(response.bytes, taken: taken)
+    output.send(response.bytes, taken: taken)
   }
 
-  private func create(_ request: WatchCreateRequest) throws(Status) {
-    let query = try request.query()
-    if request.span.isEmpty { return refuse("mvcc: watcher range is empty") }
-    if request.start < 0 { return refuse(Status.compacted.message) }
+  /// The create request of this watch has its response.
+  func didCreate(_ id: Int64) {
+    guard creating == id else { return }
+    creating = nil
+    createQueued()
+  }
+
+  /// Responds to a create request that fails.
+  func reject(_ reason: String) {
+    send(
+      WatchResponse(
+        header: context.header, id: -1, isCreated: true, isCancelled: true, reason: reason))
+  }
+
+  /// A watch is over.
+  func forget(_ id: Int64) {
+    watchers[id] = nil
+    didCreate(id)
+    if owing.remove(id) != nil { tellProgress() }
+  }
+
+  private func createQueued() {
+    guard !isDraining else { return }
+    isDraining = true
+    while creating == nil, !context.request.isEnded, let request = queued.popFirst() {
+      create(request)
+    }
+    isDraining = false
+  }
+
+  private func create(_ request: WatchCreateRequest) {
+    let query: WatchQuery
+    do throws(Status) { query = try request.query() } catch { return reject(error.cancelReason) }
+    if request.span.isEmpty { return reject("mvcc: watcher range is empty") }
+    if request.start < 0 { return reject(Status.compacted.message) }
     guard request.id == 0 || watchers[request.id] == nil else {
-      return refuse("mvcc: duplicate watch ID provided on the WatchStream")
+      return reject("mvcc: duplicate watch ID provided on the WatchStream")
     }
     var id = request.id
     if id == 0 {
@@ -65,28 +90,25 @@ final class WatchStream: OpenCall {
       id = nextID
       nextID += 1
     }
-    let watcher = Watcher(id, request, on: self)
-    watchers[id] = watcher
-    watcher.begin(query)
-  }
-
-  private func refuse(_ reason: String) {
-    send(
-      WatchResponse(
-        header: questions.header, id: -1, isCreated: true, isCancelled: true, reason: reason))
+    let watcher = Watcher(id, request, query, on: self)
+    (watchers[id], creating) = (watcher, id)
+    // The client will apply the pending progress response to this watch too.
+    if !owing.isEmpty {
+      owing.insert(id)
+      watcher.requestProgress()
+    }
+    if request.isCancelled { watcher.cancel() } else { watcher.pull() }
   }
 
   private func cancel(_ id: Int64) {
-    guard let watcher = watchers[id] else { return }
-    watcher.stop()
-    forget(id)
-    send(WatchResponse(header: questions.header, id: id, isCancelled: true))
-  }
-
-  /// A watch is over.
-  func forget(_ id: Int64) {
-    watchers[id] = nil
-    if owing.remove(id) != nil { tellProgress() }
+    guard let watcher = watchers[id] else {
+      // A client that chooses its IDs may cancel before the watch is created.
+      if id != 0, let index = queued.firstIndex(where: { $0.id == id }) {
+        queued[index].isCancelled = true
+      }
+      return
+    }
+    watcher.cancel()
   }
 
   // MARK: Progress
@@ -100,7 +122,7 @@ final class WatchStream: OpenCall {
     guard !watchers.isEmpty else { return }
     progress = nil
     owing = Set(watchers.keys)
-    for watcher in Array(watchers.values) { watcher.askProgress() }
+    for watcher in Array(watchers.values) { watcher.requestProgress() }
   }
 
   /// A watch has sent everything up to there.
@@ -115,7 +137,7 @@ final class WatchStream: OpenCall {
   private func tellProgress() {
     guard owing.isEmpty, let progress else { return }
     self.progress = nil
-    var header = questions.header
+    var header = context.header
     header.revision = progress
     send(WatchResponse(header: header, id: -1))
     if isAskedAgain {

@@ -1,80 +1,92 @@
 internal import ClientProtocol
+internal import ClientServices
 
 /// One watch of a stream. It asks the node for more when the client has taken what there was; what
 /// it misses meanwhile is read from history.
-final class Watcher: Subscriber {
+final class Watcher {
   private let id: Int64
   private let request: WatchCreateRequest
   private weak var stream: WatchStream?
-  private var subscription: (any Subscription)?
-  private var hasBegun = false
+  private let subscription: WatchSubscription
+  private var isCreated = false
   /// Events of a revision whose others are still to come.
   private var begun: [(revision: Revision, event: KeyEvent)] = []
 
-  init(_ id: Int64, _ request: WatchCreateRequest, on stream: WatchStream) {
+  init(_ id: Int64, _ request: WatchCreateRequest, _ query: WatchQuery, on stream: WatchStream) {
     self.id = id
     self.request = request
     self.stream = stream
+    // A client that wants to be sent elsewhere says `hasleader`, which its connection enforces.
+    subscription = WatchSubscription(
+      .watch(query), .init(waitsForLeader: true), in: stream.context.request)
   }
 
-  func begin(_ query: WatchQuery) {
-    guard let questions = stream?.questions else { return }
-    let call = ClientCall(
-      .watch(query), timeoutMilliseconds: .max, caller: questions.caller)
-    subscription = questions.port.subscribe(call, for: self)
-    subscription?.next()
+  func pull() { subscription.next(receive) }
+
+  func requestProgress() { subscription.requestProgress() }
+
+  func cancel() {
+    subscription.cancel()
+    guard let stream else { return }
+    close(WatchResponse(header: stream.context.header, id: id), on: stream)
   }
 
-  func askProgress() { subscription?.askProgress() }
-
-  func stop() {
-    subscription?.cancel()
-    subscription = nil
-  }
-
-  func hear(_ news: News) {
-    guard let stream, subscription != nil else { return }
-    switch news {
-    case .reply(let reply):
-      var response = WatchResponse(header: stream.questions.header(of: reply), id: id)
-      switch reply.body {
-      case .watching(let revision):
-        hasBegun = true
-        response.isCreated = true
-        if request.start == 0 { response.header.revision = revision }
-        send(response, on: stream)
-      case .changes(let revisions): tell(revisions, response, on: stream)
-      case .progress(let revision):
-        response.header.revision = revision
-        let isAnswer = stream.told(id, upTo: revision)
-        guard !isAnswer, request.wantsProgress, Int64(clamping: revision.number) >= request.start
-        else { return subscription?.next() ?? () }
-        send(response, on: stream)
-      case let body: stream.end(body.failure)
-      }
-    case .end(let error): end(error, on: stream)
+  private func receive(_ news: News) {
+    guard let stream else { return }
+    guard case .reply(let reply) = news else {
+      if case .end(let error) = news { end(error, on: stream) }
+      return
+    }
+    var response = WatchResponse(header: stream.context.header(of: reply), id: id)
+    switch reply.body {
+    case .watching(let revision):
+      (isCreated, response.isCreated) = (true, true)
+      if request.start == 0 { response.header.revision = revision }
+      send(response, on: stream)
+      stream.didCreate(id)
+    case .changes(let revisions): tell(revisions, response, on: stream)
+    case .progress(let revision):
+      response.header.revision = revision
+      let isAnswer = stream.told(id, upTo: revision)
+      guard !isAnswer, request.wantsProgress, Int64(clamping: revision.number) >= request.start
+      else { return pull() }
+      send(response, on: stream)
+    case let body:
+      subscription.cancel()
+      end(body.failure, on: stream)
     }
   }
 
   private func send(_ response: WatchResponse, on stream: WatchStream) {
-    stream.send(response) { [weak self] in self?.subscription?.next() }
+    stream.send(response) { [weak self] in self?.pull() }
   }
 
   private func end(_ error: ClientError?, on stream: WatchStream) {
-    subscription = nil
-    guard let error, error.code == .compacted else {
-      return stream.end(error.map { Status($0) } ?? .stopped)
+    // These concern every watch of the stream, and the client recovers by opening another.
+    guard let error, ![.stopping, .starting, .unauthenticated].contains(error.code) else {
+      return stream.output.end(error.map(Status.init) ?? .stopped)
     }
-    var response = WatchResponse(header: stream.questions.header, id: id)
-    if !hasBegun {
-      response.isCreated = true
-      stream.send(response)
+    var response = WatchResponse(header: stream.context.header, id: id)
+    if error.code == .compacted {
+      let next = Revision(UInt64(max(0, request.start)) + 1)
+      response.compacted = max(stream.context.node.oldestRevision, next)
+      response.header.revision = nil
+    } else {
+      response.reason = Status(error).cancelReason
+      guard isCreated else {
+        stream.reject(response.reason)
+        return stream.forget(id)
+      }
     }
-    response.isCreated = false
-    response.header.revision = nil
+    close(response, on: stream)
+  }
+
+  private func close(_ cancellation: WatchResponse, on stream: WatchStream) {
+    if !isCreated {
+      stream.send(WatchResponse(header: stream.context.header, id: id, isCreated: true))
+    }
+    var response = cancellation
     response.isCancelled = true
-    let next = Revision(UInt64(max(0, request.start)) + 1)
-    response.compacted = max(stream.questions.port.oldestRevision, next)
     stream.send(response)
     stream.forget(id)
   }
@@ -93,7 +105,7 @@ final class Watcher: Subscriber {
     let isPart = revisions.last?.isPart == true
     if isPart, !request.takesParts {
       begun = events
-      return subscription?.next() ?? ()
+      return pull()
     }
     var response = empty
     response.header.revision = revisions.last?.revision

@@ -1,6 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import NIOCore
+internal import ClientServices
 
 /// Runs one etcd transaction: reads what it depends on, applies it, and completes its result.
 ///
@@ -10,9 +10,8 @@ final class TransactionCall {
   typealias Completion = (Result<(TransactionResult, Revision, Header), Status>) -> Void
 
   private let request: TxnRequest
-  private let questions: Questions
+  private let context: CallContext
   private let completion: Completion
-  private let deadline: NIODeadline
   /// The reads that each attempt begins with.
   private var dependencies: [RangeRequest] = []
   private var conflicts = 0
@@ -20,18 +19,18 @@ final class TransactionCall {
   /// Whether previous values are read from history, because the store's result cannot hold them.
   private var omitsPrevious = false
 
-  init(_ request: TxnRequest, _ questions: Questions, _ completion: @escaping Completion) {
+  init(_ request: TxnRequest, _ context: CallContext, _ completion: @escaping Completion) {
     self.request = request
-    self.questions = questions
+    self.context = context
     self.completion = completion
-    deadline = questions.desk.loop.now + .milliseconds(Int64(questions.patience))
+    context.request.limitDuration(to: context.request.timeout)
   }
 
   /// - Throws: if the request is invalid.
   func start() throws(Status) {
     let resolved = try ResolvedTransaction(request)
     dependencies = resolved.missingReads
-    guard !dependencies.isEmpty else { return submit(resolved, questions) }
+    guard !dependencies.isEmpty else { return submit(resolved) }
     guard Command(.transaction(resolved.transaction)).encoded().count <= Limits.requestBytes else {
       throw .tooLarge
     }
@@ -42,16 +41,15 @@ final class TransactionCall {
   func startWithoutPrevious() {
     omitsPrevious = true
     // A trial read: if the response has no room for them either, nothing may be deleted.
-    read(request.previousSpans.map { RangeRequest(span: $0) }) { _, _ in self.attempt() }
+    read(request.previousSpans.map { RangeRequest(span: $0) }) { _ in self.attempt() }
   }
 
   private func attempt() {
-    read(dependencies) { results, questions in
+    read(dependencies) { results in
       let found = Dictionary(zip(self.dependencies.map(\.span), results)) { $1 }
       do throws(Status) {
         self.submit(
-          try ResolvedTransaction(self.request, found: found, omitsPrevious: self.omitsPrevious),
-          questions)
+          try ResolvedTransaction(self.request, found: found, omitsPrevious: self.omitsPrevious))
       } catch {
         self.completion(.failure(error))
       }
@@ -59,37 +57,23 @@ final class TransactionCall {
   }
 
   private func read(
-    _ requests: [RangeRequest], then: @escaping ([RangeResult], Questions) -> Void
+    _ requests: [RangeRequest], then: @escaping ([RangeResult]) -> Void
   ) {
-    guard let questions = inTime() else { return }
     var requests = requests
     // The first read brings this node up to date for the others.
     for index in requests.indices.dropFirst() { requests[index].isSerializable = true }
-    RangeReader.read(requests.map { RangeReader.Job(request: $0) }[...], questions) { result in
+    RangeReader.read(requests.map { RangeReader.Job(request: $0) }[...], context) { result in
       switch result {
       case .failure(let status): self.completion(.failure(status))
-      case .success(let results): if let questions = self.inTime() { then(results, questions) }
+      case .success(let results): then(results)
       }
     }
   }
 
-  /// The means to send a request in the time that is left; nil if the call is over.
-  private func inTime() -> Questions? {
-    guard !questions.isCancelled else { return nil }
-    let left = (deadline - questions.desk.loop.now).nanoseconds
-    guard left > 0 else {
-      completion(.failure(.timedOut))
-      return nil
-    }
-    var questions = questions
-    questions.patience = UInt32(clamping: (left + 999_999) / 1_000_000)
-    return questions
-  }
-
-  private func submit(_ resolved: ResolvedTransaction, _ questions: Questions) {
+  private func submit(_ resolved: ResolvedTransaction) {
     let command = Command(.transaction(resolved.transaction))
     let limit = resolved.isGuarded ? Limits.resolvedRequestBytes : Limits.requestBytes
-    questions.write(command, byteLimit: limit) { result in
+    context.write(command.operation, byteLimit: limit) { result in
       switch result {
       case .failure(.previousTooLarge) where !self.omitsPrevious: self.startWithoutPrevious()
       case .failure(.tooLarge) where resolved.isGuarded && command.encodedSize > limit:
@@ -117,7 +101,7 @@ final class TransactionCall {
       return completion(.success((outcome, revision, header)))
     }
     let plan = TransactionCompletion(request, outcome, at: revision, lacksPrevious: omitsPrevious)
-    RangeReader.read(plan.jobs[...], questions) { result in
+    RangeReader.read(plan.jobs[...], context) { result in
       switch result {
       case .success(let read):
         self.completion(.success((plan.result(with: read), revision, header)))

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 
 extension Status {
   static let noKey = etcd(.invalidArgument, "key is not provided")
@@ -75,6 +76,11 @@ extension Status {
   /// What the node refused or could not do. What may have happened all the same is "unavailable",
   /// which promises nothing.
   init(_ error: ClientError) {
+    // Clients compare the whole text, and etcd has its own for each of these.
+    if let fault = RightsFault.allCases.first(where: { ClientError(.rights($0)) == error }) {
+      self = Status(fault)
+      return
+    }
     switch error.code {
     case .notLeader, .noQuorum: self = error.outcome == .unknown ? .timedOut : .noLeader
     case .timeout: self = .timedOut
@@ -85,7 +91,7 @@ extension Status {
     case .transferFailed: self = .timedOut
     case .connectionLost: self = .connectionLost
     case .changeUnderWay: self = .unhealthy
-    case .tooLarge: self = .tooLarge
+    case .tooLarge: self = error == .queueTooLong ? .queueTooLong : .tooLarge
     case .compacted: self = .compacted
     case .futureRevision: self = .futureRevision
     case .leaseNotFound: self = .noSuchLease
@@ -104,9 +110,10 @@ extension Status {
   init(_ refusal: StoreRefusal) {
     switch refusal {
     case .duplicateKey: self = .duplicateKey
+    case .tooManyLeases: self = Status(.resourceExhausted, ClientError(refusal).message)
     case .answerTooLong: self = .previousTooLarge
     case .compacted, .futureRevision, .sessionExpired, .staleSequence, .answerForgotten,
-      .tooManySessions, .leaseNotFound, .lockLost, .leaseExists, .tooManyLeases,
+      .tooManySessions, .leaseNotFound, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
       .serviceNotFound, .tooManyServices, .notSignedIn, .signInAgain, .forbidden, .comparesTooMuch:
       self.init(ClientError(refusal))

@@ -27,12 +27,19 @@ struct Status: Error, Hashable {
     self.message = message
   }
 
+  /// As the reason for which a watch is cancelled. etcd puts the text of Go's error there, and
+  /// clients compare it.
+  var cancelReason: String {
+    let name = "\(code)"
+    return "rpc error: code = \(name.prefix(1).uppercased() + name.dropFirst()) desc = \(message)"
+  }
+
   static let ok = Status(.ok, "")
 
   /// An error of etcd's own.
   static func etcd(_ code: Code, _ text: String) -> Status { Status(code, "etcdserver: \(text)") }
 
   static func malformed(_ what: String) -> Status {
-    Status(.internalError, "grpc: error unmarshalling request: \(what)")
+    Status(.invalidArgument, "grpc: error unmarshalling request: \(what)")
   }
 }

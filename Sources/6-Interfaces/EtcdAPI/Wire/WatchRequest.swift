@@ -31,6 +31,8 @@ struct WatchCreateRequest: RequestMessage {
   var id: Int64 = 0
   /// Long answers may come in parts.
   var takesParts = false
+  /// By a later message, while it was queued.
+  var isCancelled = false
 
   mutating func take(_ field: FieldReader.Field) throws(Status) {
     switch field.number {

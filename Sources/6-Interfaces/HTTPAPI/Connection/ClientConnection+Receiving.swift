@@ -1,5 +1,7 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
+internal import Determinism
 internal import NIOCore
 
 extension ClientConnection {
@@ -70,7 +72,7 @@ extension ClientConnection {
     do throws(FramingFault) {
       while true {
         if case .ended = intake { return }
-        if isIdentifying { return }
+        if isAuthenticating { return }
         switch try decoder.next(&bytes) {
         case .head(let head): receive(head)
         case .part(let part): receive(part)
@@ -137,7 +139,7 @@ extension ClientConnection {
       let target = try Refusal.of { () throws(ClientError) in try RequestTarget(head.target) }
       if listener.holdsNames {
         try server.names.check(target.authority ?? fields.host, fields.origin)
-      } else if server.door.isClosed {
+      } else if server.services.requiresAuthentication {
         try HostNames.checkOrigin(target.authority ?? fields.host, fields.origin)
       }
       if head.method == .options {
@@ -236,7 +238,11 @@ extension ClientConnection {
       return turnAway()
     }
     if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
-    if server.door.isClosed { admit(request) } else { carryOut(request) }
+    if server.services.requiresAuthentication || request.fields.credential != nil {
+      authenticate(request)
+    } else {
+      carryOut(request)
+    }
   }
 
   func carryOut(_ request: Request) {
@@ -246,13 +252,13 @@ extension ClientConnection {
         let question = try question(request, server.limits)
         try request.checkReservations(for: question)
         switch question {
-        case .ask(let asked, let form): ask(try request.call(asked, server.limits), form)
+        case .ask(let asked, let form): try ask(asked, form, for: request)
+        case .write(let operation, let form):
+          try ask(server.services.encode(operation, request.writeOptions), form, for: request)
         case .wait(let asked, let form):
-          subscribe(try request.call(asked, server.limits), .once(form))
+          stream(try WatchResponse(asked, .once(form), for: request, on: server))
         case .follow(let asked, let form):
-          var call = try request.call(asked, server.limits)
-          if request.parameters[.timeout] == nil { call.timeoutMilliseconds = .max }
-          subscribe(call, .lines(form))
+          stream(try WatchResponse(asked, .lines(form), for: request, on: server))
         case .run(let source): stream(source(server))
         }
       case .answers(let answer):
@@ -268,14 +274,15 @@ extension ClientConnection {
     }
   }
 
-  private func ask(_ call: ClientCall, _ form: ReplyForm) {
+  private func ask(
+    _ asked: ClientRequest, _ form: ReplyForm, for request: Request
+  ) throws(ClientError) {
+    let timeout = try request.timeout(server.limits) ?? server.limits.defaultTimeout
     newest.state = .waiting(form, since: .now())
     server.gauges.inFlight += 1
-    server.port.submit(call, from: self, tag: firstTag + UInt64(exchanges.count - 1))
-  }
-
-  private func subscribe(_ call: ClientCall, _ form: SubscribedAnswer.Form) {
-    stream(SubscribedAnswer(call, to: server.port, as: form))
+    server.services.submit(
+      asked, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex, to: self,
+      tag: firstTag + UInt64(exchanges.count - 1))
   }
 
   private func stream(_ source: any AnswerSource) {

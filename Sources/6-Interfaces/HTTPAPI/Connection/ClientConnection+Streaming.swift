@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import NIOCore
 
 /// Answers that leave piece by piece. One piece is on its way at a time, and the next is asked for

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import NIOCore
 
 /// One client's connection: takes requests from its decoder, hands them to the node, writes the
@@ -49,9 +50,9 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
   /// says. Nil without a certificate; known once the first request has come.
   private(set) lazy var callerName: String? =
     isEncrypted ? context.flatMap { server.security?.callerName(on: $0.channel) } : nil
-  var certificate: Proof? { callerName.map { .certificate($0) } }
+  var certificate: Credential? { callerName.map { .certificate($0) } }
   /// It is being found out who sent the newest request; what follows it waits.
-  var isIdentifying = false
+  var isAuthenticating = false
   /// The connection's ends as they were reported to the address; nil when they were not.
   private var ends: (local: SocketAddress, remote: SocketAddress)?
 
@@ -121,7 +122,7 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
   private var mayRead: Bool {
     if case .http2 = language { return true }
     if case .refused? = exchanges.first?.state { return false }
-    guard case .steady = pace, !isIdentifying else { return false }
+    guard case .steady = pace, !isAuthenticating else { return false }
     return exchanges.count < server.limits.pipelined
   }
 

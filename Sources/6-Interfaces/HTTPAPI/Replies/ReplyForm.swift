@@ -20,24 +20,3 @@ struct ReplyForm: Sendable {
     self.render = render
   }
 }
-
-// What renderers expect. The leader that answers may be of another version.
-extension ClientReply.Body {
-  func result() throws(ClientError) -> CommandResult {
-    guard case .written(let result) = self else { throw .unexpectedReply }
-    if case .refused(let refusal) = result.outcome { throw ClientError(refusal) }
-    return result
-  }
-
-  func page() throws(ClientError) -> RangeResult {
-    guard case .range(let page) = self else { throw .unexpectedReply }
-    return page
-  }
-}
-
-extension ClientError {
-  static let unexpectedReply = ClientError(
-    .internalError,
-    "the node that answered said something else than was asked; is its version old?",
-    outcome: .unknown, retryable: false)
-}

@@ -9,6 +9,8 @@ struct ResponseHead {
     case json, bytes, text, metrics
     /// JSON documents, one a line.
     case lines
+    /// The same, with the media type that etcd's clients expect.
+    case documents
     /// Server-sent events.
     case events
     /// Parts of the dashboard.
@@ -65,6 +67,7 @@ struct ResponseHead {
       // A proxy that gathers answers would hold every line back.
       case .lines:
         text.append("\r\nX-Accel-Buffering: no\r\nContent-Type: application/x-ndjson")
+      case .documents: text.append("\r\nX-Accel-Buffering: no\r\nContent-Type: application/json")
       case .events: text.append("\r\nX-Accel-Buffering: no\r\nContent-Type: text/event-stream")
       // Nothing on the page may come from elsewhere, and no other page may frame it.
       case .page:

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// Where a page ended. The next one reads the same revision, after the last key. The first page

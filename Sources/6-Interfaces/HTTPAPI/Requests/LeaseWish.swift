@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// What the body of a request says of the lease that it asks for, or of what hangs on one: a lock,

@@ -1,6 +1,8 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
+internal import NetworkTypes
 internal import RaftTypes
 
 /// The body of `POST /v1/cluster/members`:
@@ -78,20 +80,19 @@ struct MemberReader {
 
   /// `host:port` or `[v6]:port` that other machines can dial.
   private func address(_ name: String, _ text: String?) throws(ClientError) -> String {
-    guard let text, let colon = text.lastIndex(of: ":"),
-      let port = UInt16(text[text.index(after: colon)...]), port > 0
-    else { throw .badRequest("\(name) must be host:port") }
-    var host = text[..<colon]
-    let isBracketed = host.hasPrefix("[") && host.hasSuffix("]")
-    if isBracketed { host = host.dropFirst().dropLast() }
-    // 253 bytes: the longest name of the DNS.
-    guard !host.isEmpty, host.utf8.count <= 253, isBracketed || !host.contains(":"),
-      host.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "/") })
-    else { throw .badRequest("\(name) must be host:port, an IPv6 address in brackets") }
+    let text = text ?? ""
+    let address: HostPort
+    do throws(HostPort.ParseError) {
+      address = try HostPort(parsing: text)
+      guard address.fitsDNS else { throw .host }
+    } catch {
+      let hint = error == .host ? ", an IPv6 address in brackets" : ""
+      throw .badRequest("\(name) must be host:port\(hint)")
+    }
     guard text.utf8.count <= Limits.memberAddressBytes else {
       throw .exceeds("the length of the address in \(name)", Limits.memberAddressBytes)
     }
-    guard host != "0.0.0.0", host != "::" else {
+    guard address.host != "0.0.0.0", address.host != "::" else {
       throw .badRequest("\(name) must be an address that the other members can dial")
     }
     return text

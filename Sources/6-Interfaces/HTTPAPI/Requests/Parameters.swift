@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// The parameters of one request, decoded from its query.
 struct Parameters {

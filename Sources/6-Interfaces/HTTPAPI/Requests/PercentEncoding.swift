@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// RFC 3986, section 2.1.
 enum PercentEncoding {

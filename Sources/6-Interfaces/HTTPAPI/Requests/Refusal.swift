@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 
 /// A request that is answered with an error before the node sees it.
 struct Refusal: Error {
@@ -24,10 +25,6 @@ extension Refusal {
 }
 
 extension ClientError {
-  static func badRequest(_ message: String) -> ClientError {
-    ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
-  }
-
   /// - Parameter limit: as `/v1/cluster/limits` names it.
   static func exceeds(_ limit: String, _ most: Int) -> ClientError {
     ClientError(

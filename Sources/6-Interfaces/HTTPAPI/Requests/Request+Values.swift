@@ -1,20 +1,27 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
+internal import Determinism
 internal import JSONText
 
 /// Readers of single values that several routes share.
 extension Request {
-  /// What is asked of the node for this request, with what the request demands of the answer.
-  func call(_ asked: ClientRequest, _ limits: Limits) throws(ClientError) -> ClientCall {
-    let wait = try span(.wait).map { UInt32(clamping: min($0, 60_000)) }
-    let timeout = try timeout(limits) ?? wait ?? limits.timeoutMilliseconds
-    return ClientCall(
-      asked, minIndex: fields.minIndex, timeoutMilliseconds: timeout, caller: caller)
+  /// How long the client waits for the response; nil when it does not say.
+  func timeout(_ limits: Limits) throws(ClientError) -> TimeSpan? {
+    try parameters.number(.timeout, atMost: limits.timeoutMillisecondsMost)
+      .map { .milliseconds(UInt64($0)) }
   }
 
-  /// How long the client waits for the answer, in milliseconds; nil when it does not say.
-  func timeout(_ limits: Limits) throws(ClientError) -> UInt32? {
-    try parameters.number(.timeout, atMost: limits.timeoutMillisecondsMost)
+  /// For a response that takes more than one call. Whoever gets it must end it.
+  func newContext(on server: HTTPServer, timeout: TimeSpan? = nil) -> RequestContext {
+    let context = RequestContext(
+      server.services, caller: caller, timeout: timeout ?? server.limits.defaultTimeout)
+    context.minIndex = fields.minIndex
+    return context
+  }
+
+  var writeOptions: WriteOptions {
+    WriteOptions(idempotencyKey: fields.reservations?.name, lock: fields.reservations?.lock)
   }
 
   /// The range of `prefix=` or of `start=` and `end=`; nil when none is given.
@@ -27,18 +34,6 @@ extension Request {
     guard let number = try parameters.number(.lease) else { return nil }
     guard number > 0 else { throw .badRequest("lease must be the number of a lease") }
     return LeaseID(number)
-  }
-
-  /// A write, with what the request makes it depend on. It is encoded here, once.
-  func command(_ operation: Command.Operation) -> ClientRequest {
-    guard let reservations = fields.reservations else { return .command(operation) }
-    return .write(
-      Command(operation, key: operationKey(of: operation), lock: reservations.lock).encoded()[...])
-  }
-
-  /// Under which the write is done once; nil when the client gave none.
-  func operationKey(of operation: Command.Operation) -> OperationKey? {
-    fields.reservations?.name.map { OperationKey(name: $0, of: operation) }
   }
 
   /// A span of time as people write it: `30s`, `500ms`, `5m`, `1h`, or milliseconds alone.
@@ -81,13 +76,6 @@ extension Request {
     } catch {
       throw .badRequest("the body is not {\"\(name)\":N}: \(error)")
     }
-  }
-}
-
-extension ClientRequest {
-  /// A write. It is encoded here, once.
-  static func command(_ operation: Command.Operation) -> ClientRequest {
-    .write(Command(operation).encoded()[...])
   }
 }
 

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// A request whose head has been read and found possible.
 ///
@@ -14,8 +15,8 @@ final class Request {
   var body: Bytes = []
   /// Who asks; nil: nobody needs to say.
   var caller: Caller?
-  /// What the client shows to say who he is.
-  var proof: Proof?
+  /// From a header, or else from the connection.
+  var credential: Credential?
 
   init(
     _ method: Method, _ target: RequestTarget, _ fields: RequestFields, _ limits: Limits

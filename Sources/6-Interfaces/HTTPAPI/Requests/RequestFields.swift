@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import RaftTypes
 
 /// The header fields that somebody heeds, read in one pass.
@@ -24,7 +25,7 @@ struct RequestFields {
   /// The web page that a browser asks for.
   private(set) var origin: Authority?
   /// What the client shows to say who he is.
-  private(set) var proof: Proof?
+  private(set) var credential: Credential?
   private var verdict = Verdict.fine
 
   /// Boxed: hardly a request is refused, and every copy of the fields would carry the room.
@@ -90,7 +91,7 @@ struct RequestFields {
       guard value.count > 10, value.extracting(0..<10).isField("multipart/") else { return }
       refuse("multipart bodies are not taken: send the bytes alone", status: 415)
     case 13 where name.isField("if-none-match"): readTags(value)
-    case 13 where name.isField("authorization"): proof = Proof(value)
+    case 13 where name.isField("authorization"): credential = Credential(value)
     case 14 where name.isField("content-length"):
       guard let number = value.decimal, let length = Int(exactly: number) else {
         throw .malformed("Content-Length is not a whole number")

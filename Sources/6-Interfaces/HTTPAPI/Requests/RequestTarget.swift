@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// A request line's target (RFC 9112, section 3.2), split but not decoded.
 struct RequestTarget {

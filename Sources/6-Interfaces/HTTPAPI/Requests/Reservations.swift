@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// What a client makes its request depend on, beside the conditions of its key. Few have any of it,
 /// so it stands apart: every copy of a request's fields would carry the room.
@@ -19,7 +20,7 @@ extension Request {
     guard let reservations = fields.reservations else { return }
     let isNamed = reservations.name != nil && route.method != .get
     switch question {
-    case .ask(.write, _): return
+    case .write: return
     case .run where reservations.lock == nil: return
     case .ask, .wait, .follow, .run, nil:
       if reservations.lock != nil {

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import Determinism
 internal import JSONText
 internal import NetworkTypes

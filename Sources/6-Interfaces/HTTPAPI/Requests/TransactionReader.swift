@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// Reads the body of `POST /v1/txn`:

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 internal import RaftTypes
 

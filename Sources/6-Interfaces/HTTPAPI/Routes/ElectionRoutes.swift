@@ -1,6 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import Coordination
+internal import ClientServices
 internal import JSONText
 
 /// Who of many does something that one must do. An election is a lock whose holder says something
@@ -15,19 +15,13 @@ enum ElectionRoutes {
       """
     ) { request, limits throws(ClientError) in
       let wish = try LeaseWish(request.body, taking: [.value, .ttl, .wait], limits)
-      let timeout = try request.timeout(limits)
-      return .run { server in
-        LockAnswer(request, wish, timeout: timeout, on: server) {
-          $0.member("value", data: wish.value)
-        }
-      }
+      return try LockRoutes.acquire(wish, for: request, limits, showsValue: true)
     },
     Route(
       .get, "/v1/elections/{name}", "the leader's `value`, `token` and `lease`; 404 without one",
       [.consistency]
     ) { request, _ throws(ClientError) in
-      .ask(
-        .read(RangeQuery(range: request.places), try request.consistency()), .leader(request.key))
+      .ask(.read(request.queue.query, try request.consistency()), .leader(request.queue))
     },
     Route(
       .put, "/v1/elections/{name}",
@@ -39,7 +33,10 @@ enum ElectionRoutes {
     Route(
       .get, "/v1/elections/{name}/watch",
       "a line for the leader, and for each that follows: `token` is null while nobody leads"
-    ) { request, _ in .run { ElectionWatch(request, on: $0) } },
+    ) { request, limits throws(ClientError) in
+      let duration = try request.timeout(limits)
+      return .run { ElectionResponse(request, on: $0, duration: duration) }
+    },
   ]
 
   private static func proclaim(
@@ -50,43 +47,21 @@ enum ElectionRoutes {
       throw .badRequest("value does not begin with slots=: that is a semaphore's")
     }
     let lock = try request.heldLock()
-    let places = ClientRequest.read(RangeQuery(range: request.places), .linearizable)
-    let first = SteppedAnswer.Step.ask(places) { reply throws(ClientError) in
-      let queue = LockQueue(lock.name, try reply.places().items)
-      guard let place = queue.holders.first(where: { $0.createRevision == lock.token }) else {
-        throw ClientError(.lockLost)
-      }
-      let put = Command.Operation.put(Put(key: place.key, value: value, lease: place.lease))
-      // The log has the last word on who leads.
-      let command = Command(put, key: request.operationKey(of: put), lock: lock)
-      return .ask(.write(command.encoded()[...])) { _ in
-        .answer(.proclaimed(place, lock.name, value))
-      }
+    return try request.serve(limits) {
+      $0.proclaim(value, as: lock, idempotencyKey: request.fields.reservations?.name, $1)
+    } render: { leader, response in
+      response.json.writeLeader(leader, of: lock.name)
     }
-    return .run { SteppedAnswer(request, on: $0, first) }
   }
 }
 
 extension ReplyForm {
-  fileprivate static func leader(_ name: Bytes) -> ReplyForm {
+  fileprivate static func leader(_ queue: LockQueue) -> ReplyForm {
     ReplyForm(.read) { reply, response throws(ClientError) in
-      guard let leader = LockQueue(name, try reply.places().items).places.first else {
-        throw ClientError(
-          .notFound, "nobody leads", outcome: .notApplied, retryable: true)
+      guard let leader = try queue.load(try reply.page()).entries.first else {
+        throw ClientError(.notFound, "nobody leads", outcome: .notApplied, retryable: true)
       }
-      response.json.writeLeader(leader, of: name)
-    }
-  }
-
-  fileprivate static func proclaimed(
-    _ place: KeyValue, _ name: Bytes, _ value: Bytes
-  ) -> ReplyForm {
-    ReplyForm(.write) { reply, response throws(ClientError) in
-      let revision = try reply.result().revision
-      response.json.writeLeader(
-        KeyValue(
-          key: place.key, value: value, createRevision: place.createRevision,
-          modRevision: revision, version: place.version + 1, lease: place.lease), of: name)
+      response.json.writeLeader(leader, of: queue.name)
     }
   }
 }

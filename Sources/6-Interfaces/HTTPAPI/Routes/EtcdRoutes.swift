@@ -1,19 +1,20 @@
 internal import ClientProtocol
+internal import ClientServices
 
 /// etcd's API as JSON. docs/ETCD.md says what it has.
 enum EtcdRoutes {
   static let all = [
-    Route(.post, "/v3/{key}", "etcd's API as JSON ([ETCD](ETCD.md))", for: .everybody) {
+    Route(.post, "/v3/{key}", "etcd's API as JSON ([ETCD](ETCD.md))", for: .anonymous) {
       request, _ throws(ClientError) in
       // It finds out by itself who asks, and refuses in etcd's words.
       return .run { DocumentAnswer(request, on: $0) }
     },
     Route(
-      .get, "/version", "the version of etcd whose API this is", for: .everybody,
+      .get, "/version", "the version of etcd whose API this is", for: .anonymous,
       answers: describe(.version)),
     Route(
       .get, "/health", "whether the node can serve etcd's clients", [.exclude, .serializable],
-      answers: describe(.health)),
+      for: .anonymous, answers: describe(.health)),
   ]
 
   private static func describe(_ subject: DocumentSubject) -> Route.Answerer {

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// How a new machine gets what it needs to belong to an encrypted cluster.
@@ -10,7 +11,7 @@ enum JoinRoutes {
       """
       `{"secret":"…"}`: uses up a token of `kvctl member token`, which alone is the right to ask; \
       answers with the node's number and the cluster's authority, over TLS only
-      """, for: .everybody
+      """, for: .anonymous
     ) { request, _ throws(ClientError) in
       let secret = try secret(request.body)
       return .run { JoinAnswer(secret, for: request, on: $0) }

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// One key.
@@ -31,7 +32,7 @@ enum KeyRoutes {
   ]
 
   private static func add(_ request: Request, _: Limits) throws(ClientError) -> Route.Question {
-    .ask(request.command(.add(Addition(key: request.key, amount: try request.amount()))), .sum)
+    .write(.add(Addition(key: request.key, amount: try request.amount())), .sum)
   }
 
   private static func put(
@@ -48,15 +49,15 @@ enum KeyRoutes {
       guard timeToLive >= Limits.leaseMilliseconds else {
         throw .badRequest("ttl is a second at least, as 30s")
       }
-      return .ask(
-        request.command(.putFor(put, timeToLive: timeToLive)),
+      return .write(
+        .putFor(put, timeToLive: timeToLive),
         wantsPrevious ? .changeWithPrevious : .change)
     }
     let form = wantsPrevious ? ReplyForm.changeWithPrevious : .change
     guard let condition = request.fields.condition else {
-      return .ask(request.command(.put(put)), form)
+      return .write(.put(put), form)
     }
-    return .ask(request.command(try conditional(condition, .put(put), of: request, limits)), form)
+    return .write(try conditional(condition, .put(put), of: request, limits), form)
   }
 
   private static func delete(
@@ -66,10 +67,9 @@ enum KeyRoutes {
     let delete = Delete(range: .key(request.key), wantsPrevious: wantsPrevious)
     let form = wantsPrevious ? ReplyForm.changeWithPrevious : .change
     guard let condition = request.fields.condition else {
-      return .ask(request.command(.delete(delete)), form)
+      return .write(.delete(delete), form)
     }
-    return .ask(
-      request.command(try conditional(condition, .delete(delete), of: request, limits)), form)
+    return .write(try conditional(condition, .delete(delete), of: request, limits), form)
   }
 
   /// `step` when the condition holds of the key; else the key as it stands, for the client to look

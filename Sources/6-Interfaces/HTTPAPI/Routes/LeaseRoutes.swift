@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// Promises with an end, and writes that are done once.
@@ -15,28 +16,36 @@ enum LeaseRoutes {
       """
     ) { request, limits throws(ClientError) in
       let wish = try LeaseWish(request.body, taking: [.ttl], limits)
-      return .ask(request.command(.lease(.grant(id: nil, timeToLive: wish.timeToLive))), .lease)
+      return .write(.lease(.grant(id: nil, timeToLive: wish.timeToLive)), .lease)
     },
     Route(
       .post, "/v1/leases/renew",
       #"`{"leases":[4711,4712]}`: `{"ttl_ms":[10000,0]}`, 0 for one that has ended"#
     ) { request, _ throws(ClientError) in
-      .ask(request.command(.lease(.renew(try LeaseWish.list(request.body)))), .renewedAll)
+      .write(.lease(.renew(try LeaseWish.list(request.body))), .renewedAll)
     },
     Route(
       .post, "/v1/leases/{id}/renew", "its whole time begins anew; 404 when it has ended"
     ) { request, _ throws(ClientError) in
       let lease = try request.namedLease()
-      return .ask(request.command(.lease(.renew([lease]))), .renewed(lease))
+      return .write(.lease(.renew([lease])), .renewed(lease))
     },
     Route(
       .get, "/v1/leases/{id}",
       """
       `lease`, `ttl_ms`, what is `left_ms` of it, and 1,000 of its `keys`; `after` goes on behind \
-      the last one while there are `more`
-      """, [.afterKey, .consistency]
-    ) { request, _ throws(ClientError) in
+      the last one while there are `more`. `ttl_only` leaves the keys out
+      """, [.afterKey, .timeToLiveOnly, .consistency]
+    ) { request, limits throws(ClientError) in
       let lease = try request.namedLease()
+      if try request.parameters.flag(.timeToLiveOnly) {
+        let consistency = try request.consistency()
+        return try request.serve(limits) {
+          $0.readTimeToLive(of: lease, consistency, $1)
+        } render: { lease, response in
+          response.json.write(lease)
+        }
+      }
       return .ask(
         .examine(
           .lease(lease, keysAfter: request.parameters[.afterKey] ?? []), try request.consistency()),
@@ -44,7 +53,7 @@ enum LeaseRoutes {
     },
     Route(.delete, "/v1/leases/{id}", "ends it now, and deletes its keys") {
       request, _ throws(ClientError) in
-      .ask(request.command(.lease(.revoke(try request.namedLease()))), .lease)
+      .write(.lease(.revoke(try request.namedLease())), .lease)
     },
     Route(
       .get, "/v1/leases", "1,000 leases; `after` goes on behind the last one",
@@ -77,13 +86,15 @@ enum LeaseRoutes {
       if request.fields.reservations?.name == request.key {
         request.fields.reservations?.name = nil
       }
-      return .ask(request.command(.settle(request.key, sentAgo: ago)), .settled)
+      return .write(.settle(request.key, sentAgo: ago), .settled)
     },
   ]
 }
 
 extension Parameter {
   fileprivate static let afterKey = Parameter("after", "the key before the first that is wanted")
+  fileprivate static let timeToLiveOnly = Parameter(
+    "ttl_only", "without the keys, and so without the need for a permission on them")
   fileprivate static let afterLease = Parameter(
     "after", "the lease before the first that is wanted")
 }

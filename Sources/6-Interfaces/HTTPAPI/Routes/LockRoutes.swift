@@ -1,6 +1,7 @@
 internal import BinaryCodec
 internal import ClientProtocol
-internal import Coordination
+internal import ClientServices
+internal import Determinism
 internal import JSONText
 
 /// Locks and semaphores. The store itself refuses who has lost one (`If-Lock`).
@@ -14,8 +15,7 @@ enum LockRoutes {
       """
     ) { request, limits throws(ClientError) in
       let wish = try LeaseWish(request.body, taking: [.ttl, .wait, .slots, .value], limits)
-      let timeout = try request.timeout(limits)
-      return .run { LockAnswer(request, wish, timeout: timeout, on: $0) }
+      return try acquire(wish, for: request, limits)
     },
     Route(
       .delete, "/v1/locks/{name}", "gives it back; 412 when somebody else holds it by now", [.token]
@@ -23,22 +23,43 @@ enum LockRoutes {
     Route(
       .get, "/v1/locks/{name}", "who holds it, and who waits, in their order", [.consistency]
     ) { request, _ throws(ClientError) in
-      .ask(
-        .read(RangeQuery(range: request.places), try request.consistency()), .queue(request.key))
+      .ask(.read(request.queue.query, try request.consistency()), .queue(request.queue))
     },
   ]
 
+  /// - Parameter showsValue: the response repeats the value, as that of an election does.
+  static func acquire(
+    _ wish: LeaseWish, for request: Request, _ limits: Limits, showsValue: Bool = false
+  ) throws(ClientError) -> Route.Question {
+    let options = LockWaiter.Options(
+      wait: .milliseconds(wish.wait),
+      outageTolerance: try request.timeout(limits) ?? Limits.lockOutage)
+    return try request.serve(limits, waits: true) { context, completion in
+      let lease = LockAcquisition.Lease.new(
+        context.services.newLeaseID(), timeToLive: wish.timeToLive,
+        idempotencyKey: request.fields.reservations?.name)
+      let acquisition = LockAcquisition(
+        request.queue, value: wish.value, slots: wish.slots, lease: lease)
+      LockWaiter.acquire(acquisition, options, in: context, completion)
+    } render: { grant, response in
+      response.json.beginObject()
+      response.json.member("name", data: grant.name)
+      if showsValue { response.json.member("value", data: wish.value) }
+      response.json.member("token", grant.token.number)
+      response.json.member("lease", grant.lease.number)
+      response.json.member("ttl_ms", grant.timeToLive)
+      response.json.endObject()
+    }
+  }
+
   static func release(_ request: Request) throws(ClientError) -> Route.Question {
-    let lock = try request.heldLock()
-    let operation = Command.Operation.release(lock)
-    let command = Command(operation, key: request.operationKey(of: operation), lock: lock)
-    return .ask(.write(command.encoded()[...]), .released)
+    .write(.release(try request.heldLock()), .released)
   }
 }
 
 extension Request {
-  /// Where those stand who want the lock that the path names.
-  var places: KeyRange { LockGuard(name: key, token: Revision(0)).places }
+  /// Of the lock or election that the path names.
+  var queue: LockQueue { LockQueue(key, scope: .direct) }
 
   /// The lock that the path names, held by whom `token` names.
   func heldLock() throws(ClientError) -> LockGuard {
@@ -58,12 +79,12 @@ extension ReplyForm {
     response.json.endObject()
   }
 
-  fileprivate static func queue(_ name: Bytes) -> ReplyForm {
+  fileprivate static func queue(_ unread: LockQueue) -> ReplyForm {
     ReplyForm(.read) { reply, response throws(ClientError) in
-      let queue = LockQueue(name, try reply.places().items)
+      let queue = try unread.load(try reply.page())
       response.json.beginObject()
       response.json.member("holders", queue.holders)
-      response.json.member("waiting", queue.waiting)
+      response.json.member("waiting", queue.waiters)
       response.json.endObject()
     }
   }
@@ -81,14 +102,5 @@ extension JSONWriter {
       endObject()
     }
     endArray()
-  }
-}
-
-extension ClientReply.Body {
-  /// All who stand at a lock.
-  func places() throws(ClientError) -> RangeResult {
-    let page = try page()
-    guard !page.more else { throw .queueTooLong }
-    return page
   }
 }

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import RaftTypes
 
 /// Who belongs to the cluster.

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 internal import RaftTypes
 
@@ -12,7 +13,7 @@ enum NodeRoutes {
     },
     Route(
       .get, "/livez", "200 while the process does its work; `verbose` for its checks", [.verbose],
-      for: .everybody
+      for: .anonymous
     ) { request, server, response throws(ClientError) in
       let condition = server.port.condition
       try response.probe(condition.isAlive, condition, verbose: request.parameters.flag(.verbose))
@@ -22,7 +23,7 @@ enum NodeRoutes {
       """
       200 while it can answer clients: it knows a leader, and has applied all that this leader \
       committed; `verbose` for its checks
-      """, [.verbose], for: .everybody
+      """, [.verbose], for: .anonymous
     ) { request, server, response throws(ClientError) in
       let condition = server.port.condition
       try response.probe(condition.isReady, condition, verbose: request.parameters.flag(.verbose))

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// Many keys.
@@ -70,7 +71,7 @@ enum RangeRoutes {
     }
     let wantsPrevious = try request.parameters.flag(.prev)
     let delete = Delete(range: range, wantsPrevious: wantsPrevious)
-    return .ask(request.command(.delete(delete)), wantsPrevious ? .changeWithPrevious : .change)
+    return .write(.delete(delete), wantsPrevious ? .changeWithPrevious : .change)
   }
 }
 

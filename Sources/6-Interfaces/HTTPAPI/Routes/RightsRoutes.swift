@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// Users, roles, and who may come in.
@@ -25,24 +26,31 @@ enum RightsRoutes {
         """
         from now on users must sign in; `{"password":"…"}` makes the user root where there is \
         none. See [USERS.md](USERS.md)
-        """
-      ) { request, _ throws(ClientError) in
+        """, for: .root
+      ) { request, limits throws(ClientError) in
         let body = try RightsBody(request.body, taking: [.password], like: #"{"password":"…"}"#)
-        return .run { server in SteppedAnswer(request, on: server, enable(body, server)) }
+        return try request.serve(limits, as: .rightsChanged) {
+          $0.enableAuthentication(rootPassword: body[.password], $1)
+        }
       },
       Route(.post, "/v1/auth/disable", "nobody needs to sign in any more") {
-        _, _ throws(ClientError) in try change([.disable])
+        _, _ throws(ClientError) in .write(.rights([.disable]), .rightsChanged)
       },
       Route(
         .post, "/v1/login",
         #"`{"user":"ann","password":"…"}`: a `token` for `Authorization: Bearer`, until `end_ms`"#,
-        for: .everybody
-      ) { request, _ throws(ClientError) in
+        for: .anonymous
+      ) { request, limits throws(ClientError) in
         let body = try RightsBody(
           request.body, taking: [.user, .password], like: #"{"user":"ann","password":"…"}"#)
         let (user, password) = (try body.text(.user), body[.password] ?? [])
-        return .run { server in
-          SteppedAnswer(request, on: server, signIn(user, password, server))
+        return try request.serve(limits) {
+          $0.logIn(user, password: password, $1)
+        } render: { token, response in
+          response.json.beginObject()
+          response.json.member("token", token.text)
+          response.json.member("end_ms", token.expiry)
+          response.json.endObject()
         }
       },
     ]
@@ -53,41 +61,36 @@ enum RightsRoutes {
     },
     Route(
       .post, "/v1/users",
-      #"`{"name":"ann","password":"…","roles":["web"]}`; without a password: by certificate alone"#
-    ) { request, _ throws(ClientError) in
+      #"`{"name":"ann","password":"…","roles":["web"]}`; without a password: by certificate alone"#,
+      for: .root
+    ) { request, limits throws(ClientError) in
       let body = try RightsBody(
         request.body, taking: [.name, .password, .roles], like: #"{"name":"ann","password":"…"}"#)
-      let (user, roles) = (try body.text(.name), body.roles)
-      let changes = { (record: PasswordRecord?) -> [RightsChange] in
-        [.addUser(user, password: record)] + roles.map { .grant(role: $0, to: user) }
-      }
-      try Command.Operation.rights(changes(nil)).checkSizes()
-      return .run { server in
-        let first = withRecord(of: body[.password], server, changes)
-        return SteppedAnswer(request, on: server, first)
+      let user = try body.text(.name)
+      return try request.serve(limits, as: .rightsChanged) {
+        $0.addUser(user, password: body[.password], roles: body.roles, $1)
       }
     },
     Route(.delete, "/v1/users/{name}", "the user gets in no more, and open watches end") {
-      request, _ throws(ClientError) in try change([.removeUser(request.name)])
+      request, _ throws(ClientError) in .write(.rights([.removeUser(request.name)]), .rightsChanged)
     },
     Route(
-      .post, "/v1/users/{name}/password", #"`{"password":"…"}`: another one; the user's tokens end"#
-    ) { request, _ throws(ClientError) in
+      .post, "/v1/users/{name}/password",
+      #"`{"password":"…"}`: another one; the user's tokens end"#,
+      for: .root
+    ) { request, limits throws(ClientError) in
       let body = try RightsBody(request.body, taking: [.password], like: #"{"password":"…"}"#)
-      let (user, password) = (request.name, body[.password] ?? [])
-      try Command.Operation.rights([.setPassword(user, nil)]).checkSizes()
-      return .run { server in
-        let first = withRecord(of: password, server) { [.setPassword(user, $0)] }
-        return SteppedAnswer(request, on: server, first)
+      return try request.serve(limits, as: .rightsChanged) {
+        $0.setPassword(of: request.name, to: body[.password] ?? [], $1)
       }
     },
     Route(.post, "/v1/users/{name}/grant", #"`{"role":"web"}`: the user gets the role"#) {
       request, _ throws(ClientError) in
-      try change([.grant(role: request.role(), to: request.name)])
+      .write(.rights([try .grant(role: request.role(), to: request.name)]), .rightsChanged)
     },
     Route(.post, "/v1/users/{name}/revoke", #"`{"role":"web"}`: the user loses the role"#) {
       request, _ throws(ClientError) in
-      try change([.revoke(role: request.role(), from: request.name)])
+      .write(.rights([try .revoke(role: request.role(), from: request.name)]), .rightsChanged)
     },
   ]
 
@@ -98,10 +101,10 @@ enum RightsRoutes {
     Route(.post, "/v1/roles", #"`{"name":"web"}`: a role, which may do nothing yet"#) {
       request, _ throws(ClientError) in
       let body = try RightsBody(request.body, taking: [.name], like: #"{"name":"web"}"#)
-      return try change([.addRole(body.text(.name))])
+      return .write(.rights([try .addRole(body.text(.name))]), .rightsChanged)
     },
     Route(.delete, "/v1/roles/{name}", "all users lose it") {
-      request, _ throws(ClientError) in try change([.removeRole(request.name)])
+      request, _ throws(ClientError) in .write(.rights([.removeRole(request.name)]), .rightsChanged)
     },
     Route(
       .post, "/v1/roles/{name}/permit",
@@ -114,7 +117,7 @@ enum RightsRoutes {
         request.body, taking: [.key, .prefix, .start, .end, .access],
         like: #"{"prefix":"web/","access":"read"}"#)
       let permission = Permission(try body.access(), on: try body.range())
-      return try change([.permit(role: request.name, permission)])
+      return .write(.rights([.permit(role: request.name, permission)]), .rightsChanged)
     },
     Route(
       .post, "/v1/roles/{name}/forbid",
@@ -122,65 +125,9 @@ enum RightsRoutes {
     ) { request, _ throws(ClientError) in
       let body = try RightsBody(
         request.body, taking: [.key, .prefix, .start, .end], like: #"{"prefix":"web/"}"#)
-      return try change([.forbid(role: request.name, body.range())])
+      return .write(.rights([try .forbid(role: request.name, body.range())]), .rightsChanged)
     },
   ]
-
-  private static func change(_ changes: [RightsChange]) throws(ClientError) -> Route.Question {
-    let operation = Command.Operation.rights(changes)
-    try operation.checkSizes()
-    return .ask(.command(operation), .rightsChanged)
-  }
-
-  // MARK: With passwords, which take their time
-
-  /// Makes what the cluster keeps of a password, and has the changes done that need it.
-  private static func withRecord(
-    of password: Bytes?, _ server: HTTPServer,
-    _ changes: @escaping (PasswordRecord?) -> [RightsChange]
-  ) -> SteppedAnswer.Step {
-    let ask = { (record: PasswordRecord?) in
-      SteppedAnswer.Step.ask(.command(.rights(changes(record)))) { _ in .answer(.rightsChanged) }
-    }
-    guard let password else { return ask(nil) }
-    return .wait { then in
-      guard let keeper = server.door.keeper else { return then(.failure(.noKeeper)) }
-      keeper.record(password) { then($0.map(ask)) }
-    }
-  }
-
-  private static func enable(_ body: RightsBody, _ server: HTTPServer) -> SteppedAnswer.Step {
-    .ask(.examine(.rights, .linearizable)) { reply throws(ClientError) in
-      guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
-      let root = RightsChange.root
-      guard let password = body[.password], !view.users.contains(where: { $0.name == root }) else {
-        return withRecord(of: nil, server) { _ in [.enable] }
-      }
-      return withRecord(of: password, server) { record in
-        [.addUser(root, password: record), .grant(role: root, to: root), .enable]
-      }
-    }
-  }
-
-  private static func signIn(
-    _ user: String, _ password: Bytes, _ server: HTTPServer
-  ) -> SteppedAnswer.Step {
-    .wait { then in
-      guard let keeper = server.door.keeper else { return then(.failure(.noKeeper)) }
-      keeper.signIn(user, password) { result in
-        then(
-          result.map { signIn in
-            .answer(
-              ReplyForm(.other) { _, response in
-                response.json.beginObject()
-                response.json.member("token", signIn.token)
-                response.json.member("end_ms", signIn.end)
-                response.json.endObject()
-              })
-          })
-      }
-    }
-  }
 }
 
 extension Request {
@@ -190,12 +137,6 @@ extension Request {
   fileprivate func role() throws(ClientError) -> String {
     try RightsBody(body, taking: [.role], like: #"{"role":"web"}"#).text(.role)
   }
-}
-
-extension ClientError {
-  fileprivate static let noKeeper = ClientError(
-    .starting, "this node knows no users yet: ask another, or again later", outcome: .notApplied,
-    retryable: true)
 }
 
 extension ReplyForm {

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClientServices
 
 /// One thing that the API can be asked for, whole: how it is asked, what is made of the request,
 /// and how the answer looks. The page at `/`, OPTIONS, 405 and the tables of docs/API.md follow
@@ -11,6 +12,8 @@ final class Route: Sendable {
   enum Question {
     /// Answered once, within the request's time.
     case ask(ClientRequest, ReplyForm)
+    /// The same for a write, under the request's `Idempotency-Key` and `If-Lock`.
+    case write(Command.Operation, ReplyForm)
     /// Answered once, when something happens; given up when the client hangs up.
     case wait(ClientRequest, ReplyForm)
     /// Answered until one side ends it, a line each.
@@ -50,20 +53,11 @@ final class Route: Sendable {
   /// Whether it heeds If-Match and If-None-Match.
   let takesConditions: Bool
   let handler: Handler
-  let access: Access
-
-  /// Who may come in where users must sign in. What he may do there is for the store to say.
-  enum Access: Sendable {
-    /// Only what must work before anybody can sign in.
-    case everybody
-    case user
-    /// What the store is not asked about, and not everybody may see or do.
-    case root
-  }
+  let access: RequiredRole
 
   private init(
     _ method: Method, _ path: String, _ summary: String, _ parameters: [Parameter], _ body: Body,
-    conditions: Bool = false, _ access: Access, _ handler: Handler
+    conditions: Bool = false, _ access: RequiredRole, _ handler: Handler
   ) {
     self.access = access
     self.method = method
@@ -78,7 +72,7 @@ final class Route: Sendable {
   /// A route that asks the node; it takes `timeout_ms` beside its own parameters.
   convenience init(
     _ method: Method, _ path: String, _ summary: String, _ parameters: [Parameter] = [],
-    body: Body = .document, conditions: Bool = false, for access: Access = .user,
+    body: Body = .document, conditions: Bool = false, for access: RequiredRole = .user,
     asks question: @escaping @Sendable (Request, Limits) throws(ClientError) -> Question
   ) {
     self.init(
@@ -88,9 +82,9 @@ final class Route: Sendable {
 
   convenience init(
     _ method: Method, _ path: String, _ summary: String, _ parameters: [Parameter] = [],
-    for access: Access? = nil, answers answer: @escaping Answerer
+    for access: RequiredRole? = nil, answers answer: @escaping Answerer
   ) {
-    let usual = method == .get ? Access.user : .root
+    let usual = method == .get ? RequiredRole.user : .root
     self.init(
       method, path, summary, parameters, .document, access ?? usual, .answers(answer))
   }
@@ -101,6 +95,9 @@ final class Route: Sendable {
   ) {
     self.init(method, path, summary, parameters, .document, .root, .downloads(wish))
   }
+
+  /// For the audit log: the pattern, because a path may hold a session ID.
+  var name: String { "\(method.name) \(path)" }
 
   /// Whether requests of this route wait for the node.
   var asksNode: Bool { if case .asks = handler { true } else { false } }

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import Determinism
 internal import JSONText
 internal import NetworkTypes
@@ -19,48 +20,41 @@ enum ServiceRoutes {
       #"`{"address":"10.0.0.50","name":"web","policy":"spread"}` defines one, or changes it"#
     ) { request, _ throws(ClientError) in
       let service = try ServiceReader.read(request.body)
-      return .ask(.command(.service(.define(service))), .serviceChanged)
+      return .write(.service(.define(service)), .serviceChanged)
     },
     Route(.delete, "/v1/addresses/{address}", "removes it: its holder lets go of it") {
       request, _ throws(ClientError) in
-      .ask(.command(.service(.remove(try request.address()))), .serviceChanged)
+      .write(.service(.remove(try request.address())), .serviceChanged)
     },
     Route(
       .post, "/v1/addresses/{address}/move",
       #"`{"to":2}`: that node gets it, as soon as it can hold it"#, for: .root
-    ) { request, _ throws(ClientError) in
+    ) { request, limits throws(ClientError) in
       guard let node = try request.number("to"), node > 0 else {
         throw .badRequest(#"the body is {"to":N}, N being the node that is to get it"#)
       }
-      return request.change(.move(try request.address(), to: NodeID(node)), of: NodeID(node))
+      let move = ServiceOperation.move(try request.address(), to: NodeID(node))
+      return try request.serve(limits, as: .serviceChanged) {
+        $0.changeAddresses(move, naming: NodeID(node), $1)
+      }
     },
     Route(
       .post, "/v1/cluster/members/{id}/drain",
       "leadership and addresses leave that member, and none comes until `undrain`", for: .root
-    ) { request, _ throws(ClientError) in
+    ) { request, limits throws(ClientError) in
       let node = try request.member()
-      return request.change(.drain(node, true), of: node)
+      return try request.serve(limits, as: .serviceChanged) {
+        $0.changeAddresses(.drain(node, true), naming: node, $1)
+      }
     },
     Route(.post, "/v1/cluster/members/{id}/undrain", "the member takes its part again") {
       request, _ throws(ClientError) in
-      .ask(.command(.service(.drain(try request.member(), false))), .serviceChanged)
+      .write(.service(.drain(try request.member(), false)), .serviceChanged)
     },
   ]
 }
 
 extension Request {
-  /// The store does not know the members, and would say yes to a mistyped one.
-  fileprivate func change(_ operation: ServiceOperation, of node: NodeID) -> Route.Question {
-    let first = SteppedAnswer.Step.ask(.membership) { reply throws(ClientError) in
-      guard case .membership(let view) = reply else { throw .unexpectedReply }
-      guard view.membership.members[node] != nil else {
-        throw .badRequest("node \(node.number) is no member: see `kvctl member ls`")
-      }
-      return .ask(.command(.service(operation))) { _ in .answer(.serviceChanged) }
-    }
-    return .run { SteppedAnswer(self, on: $0, first) }
-  }
-
   fileprivate func member() throws(ClientError) -> NodeID {
     guard let number = Decimal.read(key), number > 0 else {
       throw .badRequest("a member is named by its number, as /v1/cluster/members/2/drain")

@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// Several keys at once, and the history of all.
@@ -6,7 +7,7 @@ enum TransactionRoutes {
   static let all = [
     Route(.post, "/v1/txn", "a transaction: see below") { request, limits throws(ClientError) in
       var reader = TransactionReader(request.body, limits)
-      return .ask(request.command(.transaction(try reader.read())), .transaction)
+      return .write(.transaction(try reader.read()), .transaction)
     },
     Route(
       .post, "/v1/compact",
@@ -15,7 +16,7 @@ enum TransactionRoutes {
       guard let revision = try request.number("revision") else {
         throw .badRequest("the body must be {\"revision\":R}")
       }
-      return .ask(request.command(.compact(Revision(revision))), .compacted)
+      return .write(.compact(Revision(revision)), .compacted)
     },
     Route(
       .post, "/v1/revision",
@@ -27,7 +28,7 @@ enum TransactionRoutes {
       guard let revision = try request.number("revision") else {
         throw .badRequest("the body must be {\"revision\":R}")
       }
-      return .ask(request.command(.raiseRevision(Revision(revision))), .compacted)
+      return .write(.raiseRevision(Revision(revision)), .compacted)
     },
   ]
 }

@@ -1,5 +1,7 @@
 package import ClientProtocol
+package import ClientServices
 internal import Glibc
+internal import LoopEnvironment
 package import NIOCore
 
 /// The HTTP interface of a node, on one event loop: listeners, connections, and what they share.
@@ -9,12 +11,11 @@ package final class HTTPServer {
   package let limits: Limits
   let names: HostNames
   let port: any RequestPort
-  let door: Door
+  package let services: Services
   let loop: any EventLoop
 
   var writer = ResponseWriter()
   let gauges = Gauges()
-  var sessionUses = SessionUses()
   /// Grows by one every `Limits.tickMilliseconds`; all time limits of connections count in it.
   private(set) var tick: UInt64 = 0
   private var clock: RepeatedTask?
@@ -26,8 +27,8 @@ package final class HTTPServer {
   /// Of the cluster's address: bound while it is held, or bound in advance and admitting then.
   var virtualListeners: [Listener] = []
   /// Adds the handlers that answer a client who speaks HTTP/2; nil: nobody does.
-  /// It is told the proof that the connection itself gives: the name in the client's certificate.
-  package var serveHTTP2: ((any Channel, Proof?) throws -> Void)?
+  /// It gets the name in the client's certificate.
+  package var serveHTTP2: ((any Channel, Credential?) throws -> Void)?
   /// Nil: connections are plain.
   package var security: (any ClientSecurity)?
   /// Answers `/v3`; nil: nobody does.
@@ -37,16 +38,25 @@ package final class HTTPServer {
   var isDraining = false
   var drained: EventLoopPromise<Void>?
 
-  /// - Parameter port: answers the requests, on `loop`.
+  /// - Parameter services: of the same node as `port`, on `loop`.
   package init(
-    on loop: any EventLoop, port: any RequestPort, limits: Limits = Limits(),
-    names: HostNames = HostNames(), door: Door = Door()
+    on loop: any EventLoop, port: any RequestPort, services: Services, limits: Limits = Limits(),
+    names: HostNames = HostNames()
   ) {
-    self.door = door
+    self.services = services
     self.names = names
     self.loop = loop
     self.port = port
     self.limits = limits
+  }
+
+  /// For a node without users or an audit log.
+  package convenience init(
+    on loop: any EventLoop, port: any RequestPort & CallPort, limits: Limits = Limits(),
+    names: HostNames = HostNames()
+  ) {
+    let services = Services(port: port, environment: EventLoopEnvironment(loop))
+    self.init(on: loop, port: port, services: services, limits: limits, names: names)
   }
 
   /// Starts the clock of the time limits. `drain` stops it.

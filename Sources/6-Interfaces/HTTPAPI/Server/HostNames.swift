@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import NIOCore
 
 /// The names under which a node may be asked.

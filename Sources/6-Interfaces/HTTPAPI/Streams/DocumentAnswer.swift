@@ -1,13 +1,14 @@
 package import BinaryCodec
-package import ClientProtocol
+internal import ClientProtocol
+package import ClientServices
 
 /// Another API on the same port, with JSON documents of its own: etcd's.
 package protocol DocumentAPI: AnyObject {
   /// - Parameters:
   ///   - place: what the path has behind `/v3`.
-  ///   - proof: what the client shows to say who he is.
+  ///   - credential: nil if the client presents none.
   /// - Returns: nil when there is nothing at that place.
-  func answer(_ place: String, _ body: Bytes, _ proof: Proof?) -> (any DocumentSource)?
+  func answer(_ place: String, _ body: Bytes, _ credential: Credential?) -> (any DocumentSource)?
   /// What `/version` and `/health` say, with the HTTP status.
   func describe(_ subject: DocumentSubject) -> (status: Int, document: Bytes)
 }
@@ -59,7 +60,7 @@ final class DocumentAnswer: AnswerSource {
     let place = "/" + String(decoding: request.key, as: UTF8.self)
     guard
       let source = source
-        ?? server.documents?.answer(place, request.body, request.proof)
+        ?? server.documents?.answer(place, request.body, request.credential)
     else {
       return connection.take(.instead(.refusal(Refusal(.noSuchRoute(nil)))))
     }
@@ -85,6 +86,7 @@ final class DocumentAnswer: AnswerSource {
       return .begin(head, length: bytes.count, chunk(of: bytes))
     case .line(let bytes):
       defer { hasBegun = true }
+      head.content = .documents
       return hasBegun ? .more(chunk(of: bytes)) : .begin(head, length: nil, chunk(of: bytes))
     case .end(let bytes):
       return hasBegun ? .end(bytes) : .begin(head, length: bytes.count, bytes)

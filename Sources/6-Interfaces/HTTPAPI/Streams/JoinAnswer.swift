@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import JSONText
 
 /// The answer to a machine that joins with a token: files are read for it, elsewhere than on the
@@ -23,7 +24,13 @@ final class JoinAnswer: AnswerSource {
       return connection.take(.instead(.refusal(Refusal(error))))
     }
     self.connection = connection
-    security.letIn(secret) { self.finish($0) }
+    security.letIn(secret) { [self] result in
+      var outcome = "done"
+      if case .failure(let error) = result { outcome = error.code.rawValue }
+      server.services.audit?.record(
+        AuditEvent(user: nil, action: request.route.name, outcome: outcome))
+      finish(result)
+    }
   }
 
   func stop() { connection = nil }

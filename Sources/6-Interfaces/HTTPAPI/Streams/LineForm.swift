@@ -36,8 +36,22 @@ struct LineForm: Sendable {
     return frame(json.bytes, revision: revision.number)
   }
 
-  /// Tells why no more lines follow.
-  func line(of error: ClientError) -> Bytes {
+  /// The next lines of a stream, after its head if they are the first.
+  func piece(_ lines: Bytes, _ stamp: ReplyStamp, hasBegun: inout Bool) -> AnswerPiece {
+    guard !hasBegun else { return .more(lines) }
+    hasBegun = true
+    var head = ResponseHead(stamp: stamp)
+    head.content = content
+    return .begin(head, length: nil, lines)
+  }
+
+  /// Once the status is sent, only the last line can report an error.
+  func end(_ error: ClientError?, hasBegun: Bool) -> AnswerPiece {
+    guard hasBegun else { return .instead(.refusal(Refusal(error ?? .nothingCame))) }
+    return .end(error.map { line(of: $0) } ?? [])
+  }
+
+  private func line(of error: ClientError) -> Bytes {
     var json = JSONWriter()
     json.beginObject()
     json.write(error)
@@ -52,4 +66,10 @@ struct LineForm: Sendable {
     let id = revision.map { "id: \($0)\n" } ?? ""
     return Array((id + "data: ").utf8)[...] + document + "\n\n".utf8
   }
+}
+
+extension ClientError {
+  static let nothingCame = ClientError(
+    .timeout, "what was waited for did not happen; wait again", outcome: .notApplied,
+    retryable: true)
 }

@@ -84,11 +84,11 @@ extension ReplyReader {
     return conflict
   }
 
-  private static func optionalText(_ scanner: inout JSONScanner) throws(JSONFault) -> String? {
+  static func optionalText(_ scanner: inout JSONScanner) throws(JSONFault) -> String? {
     try scanner.readNull() ? nil : try scanner.readString()
   }
 
-  private static func optionalNumber(_ scanner: inout JSONScanner) throws(JSONFault) -> UInt64? {
+  static func optionalNumber(_ scanner: inout JSONScanner) throws(JSONFault) -> UInt64? {
     try scanner.readNull() ? nil : try scanner.readUInt64()
   }
 }

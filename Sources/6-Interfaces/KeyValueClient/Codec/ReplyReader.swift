@@ -30,6 +30,29 @@ enum ReplyReader {
     }
   }
 
+  /// Reads an object of which only one member matters.
+  static func member<Value>(
+    _ wanted: String, _ scanner: inout JSONScanner,
+    _ read: (inout JSONScanner) throws(JSONFault) -> Value
+  ) throws(JSONFault) -> Value {
+    var value: Value?
+    try members(&scanner) { name, scanner throws(JSONFault) in
+      guard name == wanted else { return false }
+      value = try read(&scanner)
+      return true
+    }
+    return try required(value, wanted)
+  }
+
+  static func array<Element>(
+    _ scanner: inout JSONScanner, of read: (inout JSONScanner) throws(JSONFault) -> Element
+  ) throws(JSONFault) -> [Element] {
+    var elements: [Element] = []
+    try scanner.beginArray()
+    while try scanner.nextElement() { elements.append(try read(&scanner)) }
+    return elements
+  }
+
   /// - Parameter other: reads what stands beside the members of a key, as in `members`.
   static func keyValue(
     _ scanner: inout JSONScanner,

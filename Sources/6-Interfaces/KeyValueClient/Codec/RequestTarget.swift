@@ -11,6 +11,8 @@ struct RequestTarget {
   /// `path/` followed by `key` as one percent-encoded segment.
   init(_ path: String, key: Bytes) { text = path + "/" + Self.percentEncoded(key) }
 
+  init(_ path: String, name: String) { self.init(path, key: Array(name.utf8)[...]) }
+
   mutating func add(_ name: String, _ value: String) {
     text += (hasQuery ? "&" : "?") + name + "=" + value
     hasQuery = true

@@ -57,6 +57,27 @@ extension KeyValueClient {
     }
   }
 
+  /// A lease's TTL and remaining time, without its keys; nil if it has expired or was revoked.
+  ///
+  /// Needs no permission on the lease's keys, except on servers that predate `ttl_only`.
+  public func leaseTimeToLive(_ id: LeaseID) async throws(ClientError) -> LeaseView? {
+    let path = "/v1/leases/\(id.number)"
+    var lease: LeaseView
+    do throws(ClientError) {
+      do throws(ClientError) {
+        lease = try await read(HTTPRequest(.get, path + "?ttl_only"), ReplyReader.lease).0
+      } catch {
+        // Older servers reject the parameter.
+        guard error.code == .badRequest else { throw error }
+        lease = try await read(HTTPRequest(.get, path), ReplyReader.lease).0
+      }
+    } catch {
+      guard error.code == .leaseNotFound else { throw error }
+      return nil
+    }
+    return LeaseView(id: id, timeToLive: lease.timeToLive, left: lease.left, keys: [])
+  }
+
   /// All leases, without their keys.
   public func leases() async throws(ClientError) -> [LeaseView] {
     var all: [LeaseView] = []

@@ -83,6 +83,20 @@ extension KeyValueClient {
     }
   }
 
+  /// Performs a request that changes nothing, and returns its JSON response, parsed and raw.
+  func read<Value>(
+    _ request: HTTPRequest, _ parse: (inout JSONScanner) throws(JSONFault) -> Value
+  ) async throws(ClientError) -> (Value, [UInt8]) {
+    try await perform(request, .read) { reply throws(ReplyFault) in
+      (try ReplyReader.document(reply.body, parse), reply.body)
+    }
+  }
+
+  /// Performs a write whose response has no content.
+  func send(_ request: HTTPRequest, ifUnknown: UnknownOutcome = .fail) async throws(ClientError) {
+    try await perform(request, .write(ifUnknown: ifUnknown)) { _ in }
+  }
+
   private func advance(_ itinerary: inout Itinerary, after error: ClientError) {
     let failed = itinerary.current
     preference.failed(failed)

@@ -1,4 +1,5 @@
 package import BinaryCodec
+internal import JSONText
 
 /// One request, ready to be written.
 package struct HTTPRequest: Sendable {
@@ -26,5 +27,14 @@ package struct HTTPRequest: Sendable {
     self.target = target
     self.headers = headers
     self.body = body
+  }
+
+  /// A POST of a JSON object.
+  init(post target: String, _ writeMembers: (inout JSONWriter) -> Void) {
+    var json = JSONWriter()
+    json.beginObject()
+    writeMembers(&json)
+    json.endObject()
+    self.init(.post, target, body: json.bytes[...])
   }
 }

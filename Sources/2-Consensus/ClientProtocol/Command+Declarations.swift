@@ -1,0 +1,88 @@
+package import BinaryCodec
+package import RaftTypes
+
+// What each command is to the layers around the state machine. The level check, the authorizer, the
+// memory limit and the audit log all read it from here.
+extension Command.Operation {
+  /// The properties of a kind of command.
+  package struct Traits {
+    /// The lowest cluster level at which all members can apply it.
+    package let level: Level
+    /// Its name in the audit log.
+    package let auditAction: StaticString
+    /// False for housekeeping that is frequent and changes no data.
+    package var isAudited = true
+  }
+
+  /// Something that a command may touch, and so needs permission for.
+  package enum Access {
+    case read(KeyRange)
+    /// Writes a key. Only this can make the store grow without bound.
+    case put(Bytes)
+    case delete(KeyRange)
+    /// Changes the lifetime of all keys that are attached to the lease.
+    case lease(LeaseID)
+    /// Deletes the key of a lock's holder, and revokes its lease.
+    case release(LockGuard)
+    /// Affects all users.
+    case cluster
+  }
+
+  package var traits: Traits {
+    switch self {
+    case .put: Traits(level: .first, auditAction: "put")
+    case .delete: Traits(level: .first, auditAction: "delete")
+    case .transaction: Traits(level: .first, auditAction: "transaction")
+    case .compact: Traits(level: .first, auditAction: "compact")
+    case .session: Traits(level: .first, auditAction: "lease", isAudited: false)
+    case .putFor: Traits(level: Level(2), auditAction: "put")
+    case .add: Traits(level: Level(2), auditAction: "add")
+    case .lease(.grant): Traits(level: Level(2), auditAction: "grant a lease")
+    case .lease(.revoke): Traits(level: Level(2), auditAction: "end a lease")
+    case .lease, .settle: Traits(level: Level(2), auditAction: "lease", isAudited: false)
+    case .release: Traits(level: Level(2), auditAction: "release")
+    case .service: Traits(level: Level(2), auditAction: "change addresses")
+    case .raiseRevision: Traits(level: Level(3), auditAction: "raise the revision")
+    case .rights: Traits(level: Level(3), auditAction: "change users")
+    }
+  }
+
+  /// Whether any access satisfies `predicate`. Both branches of a transaction count.
+  ///
+  /// The order is fixed: it decides which missing permission a rejection names on every replica.
+  package func hasAccess(where predicate: (Access) -> Bool) -> Bool {
+    switch self {
+    case .put(let put), .putFor(let put, _):
+      predicate(.put(put.key)) || (put.wantsPrevious && predicate(.read(.key(put.key))))
+        || put.lease.map { predicate(.lease($0)) } == true
+    case .delete(let delete):
+      predicate(.delete(delete.range)) || (delete.wantsPrevious && predicate(.read(delete.range)))
+    case .transaction(let transaction):
+      transaction.compare.contains { predicate(.read($0.range)) }
+        || transaction.success.contains { $0.hasAccess(where: predicate) }
+        || transaction.failure.contains { $0.hasAccess(where: predicate) }
+    case .add(let addition): predicate(.read(.key(addition.key))) || predicate(.put(addition.key))
+    case .lease(.renew(let leases)): leases.contains { predicate(.lease($0)) }
+    case .lease(.revoke(let lease)): predicate(.lease(lease))
+    case .release(let lock): predicate(.release(lock))
+    // Sessions and idempotency keys have an owner, which their tables check.
+    case .lease(.grant), .session, .settle, Self.timePasses: false
+    case .lease(.pass), .compact, .raiseRevision, .service, .rights: predicate(.cluster)
+    }
+  }
+
+  /// Whether a leader that has reached its memory limit must reject it.
+  package var addsData: Bool { hasAccess { if case .put = $0 { true } else { false } } }
+}
+
+extension Transaction.Step {
+  /// See `Command.Operation.hasAccess`.
+  package func hasAccess(where predicate: (Command.Operation.Access) -> Bool) -> Bool {
+    switch self {
+    case .put(let put): Command.Operation.put(put).hasAccess(where: predicate)
+    case .delete(let delete): Command.Operation.delete(delete).hasAccess(where: predicate)
+    case .range(let query): predicate(.read(query.range))
+    case .transaction(let inner): Command.Operation.transaction(inner).hasAccess(where: predicate)
+    }
+  }
+}

@@ -1,0 +1,74 @@
+package import BinaryCodec
+package import ClientProtocol
+internal import Determinism
+package import RaftTypes
+
+// Administrative requests that take more than one step.
+extension RequestContext {
+  /// - Parameter password: nil: the user can authenticate only by certificate.
+  package func addUser(
+    _ name: String, password: Bytes?, roles: [String],
+    _ completion: @escaping Completion<CommandResult>
+  ) {
+    change(withPassword: password, completion) { record in
+      [.addUser(name, password: record)] + roles.map { .grant(role: $0, to: name) }
+    }
+  }
+
+  /// Invalidates the user's tokens.
+  package func setPassword(
+    of user: String, to password: Bytes, _ completion: @escaping Completion<CommandResult>
+  ) {
+    change(withPassword: password, completion) { [.setPassword(user, $0)] }
+  }
+
+  /// - Parameter rootPassword: creates the user root in the same write, if there is none.
+  package func enableAuthentication(
+    rootPassword: Bytes?, _ completion: @escaping Completion<CommandResult>
+  ) {
+    let root = RightsChange.root
+    step(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
+      guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
+      guard rootPassword != nil, !view.users.contains(where: { $0.name == root }) else {
+        return self.write(.rights([.enable]), WriteOptions(), completion)
+      }
+      self.change(withPassword: rootPassword, completion) {
+        [.addUser(root, password: $0), .grant(role: root, to: root), .enable]
+      }
+    }
+  }
+
+  /// Applies an operation that names `member`. The state machine does not know the members, and
+  /// would accept a mistyped one.
+  package func changeAddresses(
+    _ operation: ServiceOperation, naming member: NodeID,
+    _ completion: @escaping Completion<CommandResult>
+  ) {
+    step(.membership, completion) { reply throws(ClientError) in
+      guard case .membership(let view) = reply else { throw .unexpectedReply }
+      guard view.membership.members[member] != nil else {
+        throw .badRequest("node \(member.number) is no member: see `kvctl member ls`")
+      }
+      self.write(.service(operation), WriteOptions(), completion)
+    }
+  }
+
+  private func change(
+    withPassword password: Bytes?, _ completion: @escaping Completion<CommandResult>,
+    _ changes: @escaping (PasswordRecord?) -> [RightsChange]
+  ) {
+    guard let password else { return write(.rights(changes(nil)), WriteOptions(), completion) }
+    // Before the expensive part.
+    do throws(ClientError) { try Command.Operation.rights(changes(nil)).checkSizes() } catch {
+      return completion(.failure(error))
+    }
+    guard let authenticator = services.authenticator else { return completion(.failure(.noUsers)) }
+    authenticator.hash(password, isWanted: { !self.isEnded }) { result in
+      guard !self.isEnded else { return }
+      switch result {
+      case .success(let record): self.write(.rights(changes(record)), WriteOptions(), completion)
+      case .failure(let error): completion(.failure(error))
+      }
+    }
+  }
+}

@@ -1,0 +1,122 @@
+package import BinaryCodec
+package import ClientProtocol
+
+/// Who may call a route or method while authentication is enabled. Permissions on keys are checked
+/// later, by the state machine.
+package enum RequiredRole: Sendable {
+  case anonymous
+  case user
+  case root
+}
+
+extension Services {
+  /// Finds out who calls, and records a denial in the audit log.
+  /// - Parameters:
+  ///   - action: the route or method, for the audit log.
+  ///   - completion: gets nil if no authentication is needed.
+  package func authenticate(
+    _ credential: Credential?, as role: RequiredRole,
+    action: @escaping @autoclosure () -> String, isWanted: @escaping () -> Bool,
+    _ completion: @escaping Completion<Caller?>
+  ) {
+    guard role != .anonymous else { return completion(.success(nil)) }
+    checkRequirement(expected: credential?.isExplicit == true) { isRequired in
+      guard isRequired else { return completion(.success(nil)) }
+      guard let credential, let authenticator = self.authenticator else {
+        self.recordDenial(ClientError(.notSignedIn), of: action(), to: nil)
+        return completion(.failure(ClientError(.notSignedIn)))
+      }
+      self.verify(with: authenticator) { (done: @escaping Completion<Caller?>) in
+        authenticator.identify(credential, isWanted: isWanted) { result in
+          done(
+            result.flatMap {
+              role == .user || authenticator.isRoot($0)
+                ? .success($0) : .failure(ClientError(.forbidden(.everything)))
+            })
+        }
+      } completion: { result in
+        if case .failure(let error) = result {
+          self.recordDenial(error, of: action(), to: authenticator.claimedUser(in: credential))
+        }
+        completion(result)
+      }
+    }
+  }
+
+  /// Whether authentication is enabled. A client that expects it may know of a change that this node
+  /// has yet to apply.
+  package func checkRequirement(expected: Bool, _ completion: @escaping (Bool) -> Void) {
+    guard expected, !requiresAuthentication, authenticator != nil, port.leader != nil else {
+      return completion(requiresAuthentication)
+    }
+    synchronize { _ in completion(self.requiresAuthentication) }
+  }
+
+  /// Rejects a credential only on the cluster's current users. If this node cannot get those, the
+  /// result is a retryable error that says why.
+  func verify<Value>(
+    with authenticator: any Authenticator, attempts: Int = Limits.authenticationAttempts,
+    _ check: @escaping (@escaping Completion<Value>) -> Void,
+    completion: @escaping Completion<Value>
+  ) {
+    let generation = authenticator.generation
+    check { result in
+      guard case .failure(let denial) = result, denial.isDenial, attempts > 1 else {
+        return completion(result)
+      }
+      self.synchronize { synchronized in
+        if case .failure(let error) = synchronized {
+          return completion(.failure(.cannotVerify(because: error)))
+        }
+        guard authenticator.generation != generation else { return completion(result) }
+        self.verify(with: authenticator, attempts: attempts - 1, check, completion: completion)
+      }
+    }
+  }
+
+  /// Records `error` in the audit log, if it denies access.
+  /// - Parameter user: left out unless it exists, because it may be a mistyped password.
+  package func recordDenial(_ error: ClientError, of action: String, to user: String?) {
+    guard error.isDenial, let audit else { return }
+    let known = user.flatMap { authenticator?.hasUser($0) == true ? $0 : nil }
+    audit.record(AuditEvent(user: known, action: action, outcome: error.code.rawValue))
+  }
+}
+
+extension RequestContext {
+  /// Exchanges a password for a token.
+  package func logIn(
+    _ user: String, password: Bytes, _ completion: @escaping Completion<AccessToken>
+  ) {
+    guard let authenticator = services.authenticator else { return completion(.failure(.noUsers)) }
+    let logIn = {
+      self.services.verify(with: authenticator) {
+        authenticator.logIn(user, password: password, isWanted: { !self.isEnded }, $0)
+      } completion: { result in
+        if case .failure(let error) = result {
+          self.services.recordDenial(error, of: "log in", to: user)
+        }
+        if !self.isEnded { completion(result) }
+      }
+    }
+    // A token names the version of its user's permissions: from a lagging node it would be invalid.
+    if services.port.leader == nil { logIn() } else { services.synchronize { _ in logIn() } }
+  }
+}
+
+extension Credential {
+  /// A certificate is also presented to clusters that use TLS without authentication.
+  package var isExplicit: Bool { if case .certificate = self { false } else { true } }
+}
+
+extension ClientError {
+  static let noUsers = ClientError(
+    .starting, "this node has not loaded the users yet; retry, or use another node",
+    outcome: .notApplied, retryable: true)
+
+  fileprivate static func cannotVerify(because cause: ClientError) -> ClientError {
+    ClientError(
+      cause.code, "cannot verify the credentials: \(cause.message)", outcome: .notApplied,
+      retryable: true, leader: cause.leader)
+  }
+}

@@ -1,0 +1,17 @@
+internal import BinaryCodec
+package import ClientProtocol
+
+extension RequestContext {
+  /// A lease without its keys. That reveals nothing about them, so any user may read it.
+  package func readTimeToLive(
+    of lease: LeaseID, _ consistency: Consistency, _ completion: @escaping Completion<LeaseView>
+  ) {
+    let afterAllKeys = Bytes(repeating: .max, count: SizeLimits.boundBytes)
+    submit(.examine(.lease(lease, keysAfter: afterAllKeys), consistency), as: .cluster) { reply in
+      guard case .found(.lease(let found, _)) = reply.body else {
+        return completion(.failure(reply.body.failure))
+      }
+      completion(.success(LeaseView(id: found.id, timeToLive: found.timeToLive, left: found.left)))
+    }
+  }
+}

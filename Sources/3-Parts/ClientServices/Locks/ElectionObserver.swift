@@ -1,0 +1,107 @@
+package import BinaryCodec
+package import ClientProtocol
+internal import Determinism
+internal import RaftTypes
+
+/// Reports the leader of an election: the current one, and then every change, however brief.
+package final class ElectionObserver {
+  /// A leader, or a new value of it.
+  package struct Change: Hashable, Sendable {
+    /// Nil: there is no candidate.
+    package let leader: KeyValue?
+    package let revision: Revision
+  }
+
+  /// What `next` yields.
+  package enum Event {
+    /// At least one.
+    case changes([Change])
+    /// - Parameter error: nil when its duration is over.
+    case ended(_ error: ClientError?)
+  }
+
+  private let context: RequestContext
+  private let options: WatchSubscription.Options
+  private var queue: LockQueue
+  private var watch: WatchSubscription?
+  private var reported: Change?
+
+  /// - Parameter options: with `waitsForLeader` it also outlasts a compaction, at the price of
+  ///   skipping the leaders that were compacted.
+  package init(_ queue: LockQueue, _ options: WatchSubscription.Options, in context: RequestContext)
+  {
+    self.queue = queue
+    self.options = options
+    self.context = context
+  }
+
+  /// Passes the next event to `consumer`, possibly before this returns.
+  package func next(_ consumer: @escaping (Event) -> Void) {
+    guard let watch else { return read(consumer) }
+    watch.next { [self] news in
+      switch news {
+      case .end(let error?) where error.code == .compacted && options.waitsForLeader:
+        read(consumer)
+      case .end(let error): consumer(.ended(error))
+      case .reply(let reply):
+        guard case .changes(let revisions) = reply.body else { return next(consumer) }
+        let changes = revisions.compactMap { revision in
+          queue.apply(revision.events)
+          // The leader is known only after the whole revision.
+          return revision.isPart ? nil : change(at: revision.revision)
+        }
+        if changes.isEmpty { next(consumer) } else { consumer(.changes(changes)) }
+      }
+    }
+  }
+
+  private func read(_ consumer: @escaping (Event) -> Void) {
+    context.submit(.read(queue.query, .linearizable)) { [self] reply in
+      do throws(ClientError) {
+        let page = try reply.body.page()
+        queue = try queue.load(page)
+        let query = WatchQuery(range: queue.query.range, from: page.readRevision.next)
+        watch = WatchSubscription(.watch(query), options, minIndex: reply.stamp.index, in: context)
+        guard let change = change(at: page.readRevision) else { return next(consumer) }
+        consumer(.changes([change]))
+      } catch {
+        guard error.isOutage, options.waitsForLeader else { return consumer(.ended(error)) }
+        context.schedule(after: Limits.retryDelay) { self.read(consumer) }
+      }
+    }
+  }
+
+  private func change(at revision: Revision) -> Change? {
+    let change = Change(leader: queue.entries.first, revision: revision)
+    guard reported == nil || change.leader != reported?.leader else { return nil }
+    reported = change
+    return change
+  }
+}
+
+extension RequestContext {
+  /// Replaces the value of the leader that `lock` names.
+  /// - Parameter completion: gets its key as it is afterwards.
+  package func proclaim(
+    _ value: Bytes, as lock: LockGuard, idempotencyKey: Bytes?,
+    _ completion: @escaping Completion<KeyValue>
+  ) {
+    let queue = LockQueue(lock.name, scope: .direct)
+    step(.read(queue.query, .linearizable), completion) { reply throws(ClientError) in
+      let holders = try queue.load(try reply.page()).holders
+      guard let old = holders.first(where: { $0.createRevision == lock.token }) else {
+        throw ClientError(.lockLost)
+      }
+      // The guard decides, at the write's position in the log.
+      let options = WriteOptions(idempotencyKey: idempotencyKey, lock: lock)
+      self.write(.put(Put(key: old.key, value: value, lease: old.lease)), options) { result in
+        completion(
+          result.map {
+            KeyValue(
+              key: old.key, value: value, createRevision: old.createRevision,
+              modRevision: $0.revision, version: old.version + 1, lease: old.lease)
+          })
+      }
+    }
+  }
+}

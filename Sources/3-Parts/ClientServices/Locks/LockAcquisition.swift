@@ -1,0 +1,217 @@
+package import BinaryCodec
+package import ClientProtocol
+
+/// The lock and election algorithm: the next call to make, given the response to the last.
+///
+/// A client puts its key into the `LockQueue`, and holds the lock once it is among the oldest. Until
+/// then it waits for a key before it to change. Every call may be repeated without harm.
+package struct LockAcquisition: Sendable {
+  /// The lease that the client's key is attached to.
+  package enum Lease: Hashable, Sendable {
+    /// Granted for this request. A retry with the same idempotency key gets the first one's lease,
+    /// and so its position in the queue.
+    case new(LeaseID, timeToLive: UInt64, idempotencyKey: Bytes?)
+    /// The client's own, which it renews itself.
+    case existing(LeaseID)
+  }
+
+  /// What to do next.
+  package enum Step: Hashable, Sendable {
+    case submit(ClientRequest)
+    /// Subscribe until the first event, and keep the lease alive meanwhile.
+    case wait(ClientRequest)
+    case granted(Grant)
+    case failed(ClientError)
+  }
+
+  /// A held lock.
+  package struct Grant: Hashable, Sendable {
+    package let name: Bytes
+    package let key: Bytes
+    /// The fencing token: larger than that of every earlier holder.
+    package let token: Revision
+    package let lease: LeaseID
+    /// In milliseconds; 0 for an existing lease.
+    package let timeToLive: UInt64
+  }
+
+  private enum Stage { case granting, enqueuing, waiting, reading, renewing }
+
+  private var queue: LockQueue
+  private let value: Bytes
+  private let slots: Int
+  let source: Lease
+  private var stage = Stage.granting
+  /// Nil until it is known to exist.
+  private var lease: LeaseID?
+  /// The revision at which this request wrote its key.
+  private var written: Revision?
+  private var own: KeyValue?
+  /// An older key without a lease, which will never go away by itself.
+  private var obstacle: Bytes?
+
+  /// - Parameter value: what others read about the holder; a semaphore has none.
+  package init(_ queue: LockQueue, value: Bytes = [], slots: Int = 1, lease: Lease) {
+    self.queue = queue
+    self.value = slots == 1 ? value : Array("slots=\(slots)".utf8)[...]
+    self.slots = slots
+    source = lease
+  }
+
+  /// The first step.
+  package mutating func start() -> Step {
+    switch source {
+    case .existing(let id): return enqueue(with: id)
+    case .new(let id, let timeToLive, let name):
+      let request = Put(key: queue.name + "/".utf8, value: value)
+      let key = name.map { OperationKey(name: $0, of: .putFor(request, timeToLive: timeToLive)) }
+      let grant = Command(.lease(.grant(id: id, timeToLive: timeToLive)), key: key)
+      return .submit(.write(grant.encoded()[...]))
+    }
+  }
+
+  /// The next step, given the response to the last. After `wait`, any event will do.
+  package mutating func handle(_ response: ClientReply.Body) -> Step {
+    do throws(ClientError) {
+      return try advance(response)
+    } catch {
+      return .failed(error.code == .leaseNotFound ? .positionLost : error)
+    }
+  }
+
+  /// Keeps a new lease alive.
+  var renewal: ClientRequest? {
+    guard let lease, case .new = source else { return nil }
+    return Self.write(.lease(.renew([lease])))
+  }
+
+  /// Leaves the queue; nil if there is nothing to undo. The client may have repeated its request at
+  /// another node and hold the lock by now, so a key that was written again stays.
+  package var withdrawal: ClientRequest? {
+    guard let lease else { return nil }
+    let unchanged: Comparison.Target
+    switch (source, written) {
+    case (.new(_, _, nil), _): return Self.write(.lease(.revoke(lease)))
+    case (.new, _): unchanged = .version(1)
+    case (.existing, let revision?): unchanged = .modRevision(revision)
+    case (.existing, nil): return nil
+    }
+    let range = KeyRange.key(key(of: lease))
+    return Self.write(
+      .transaction(
+        Transaction(
+          compare: [Comparison(range: range, relation: .equal, target: unchanged)],
+          success: [.delete(Delete(range: range))], failure: [])))
+  }
+
+  /// Whether the client's key was in the queue before this request.
+  var isReentry: Bool { own.map { $0.version > 1 } ?? false }
+
+  /// The error for a client that does not wait any longer.
+  var unavailable: ClientError {
+    let reason = obstacle.map {
+      "the key '\(String(decoding: $0, as: UTF8.self))' is in the way, and has no lease that could "
+        + "expire; delete it, and store data under another prefix"
+    }
+    return ClientError(
+      .locked, reason ?? "somebody else holds it; wait longer, or try again later",
+      outcome: .notApplied, retryable: true)
+  }
+
+  private mutating func advance(_ response: ClientReply.Body) throws(ClientError) -> Step {
+    switch stage {
+    case .granting:
+      // The ID is random, so it is taken only if an earlier attempt was applied.
+      if case .written(let result) = response, case .refused(.leaseExists(let id)) = result.outcome
+      {
+        return enqueue(with: id)
+      }
+      guard case .lease(let lease) = try response.result().outcome else { throw .unexpectedReply }
+      return enqueue(with: lease.id)
+    case .enqueuing:
+      let result = try response.result()
+      guard case .transaction(let done) = result.outcome, case .range(let page)? = done.steps.last
+      else { throw .unexpectedReply }
+      written = result.revision
+      return try evaluate(page, at: result.revision)
+    case .waiting:
+      if case .failed(let error) = response, !error.isOutage, error.code != .compacted {
+        throw error
+      }
+      stage = .reading
+      return .submit(.read(queue.query, .linearizable))
+    case .reading:
+      let page = try response.page()
+      return try evaluate(page, at: page.readRevision)
+    case .renewing:
+      guard case .renewed(let times) = try response.result().outcome else { throw .unexpectedReply }
+      guard let timeToLive = times.first, timeToLive > 0 else { throw .positionLost }
+      return try grant(timeToLive: timeToLive)
+    }
+  }
+
+  private func key(of lease: LeaseID) -> Bytes {
+    queue.name + "/\(String(lease.number, radix: 16))".utf8
+  }
+
+  private mutating func enqueue(with lease: LeaseID) -> Step {
+    (self.lease, stage) = (lease, .enqueuing)
+    let put = Put(key: key(of: lease), value: value, lease: lease)
+    let operation = Command.Operation.transaction(
+      Transaction(compare: [], success: [.put(put), .range(queue.query)], failure: []))
+    do throws(ClientError) { try operation.checkSizes() } catch { return .failed(error) }
+    return .submit(Self.write(operation))
+  }
+
+  private mutating func evaluate(
+    _ page: RangeResult, at revision: Revision
+  ) throws(ClientError) -> Step {
+    let current = try queue.load(page)
+    let entries = current.entries
+    guard let key = lease.map(key), let position = entries.firstIndex(where: { $0.key == key })
+    else { throw .positionLost }
+    // Copies: the items of a page share one buffer, which a waiter must not keep.
+    obstacle = entries[..<position].first { $0.lease == nil }.map { Array($0.key)[...] }
+    own = KeyValue(
+      key: key, value: [], createRevision: entries[position].createRevision, modRevision: revision,
+      version: entries[position].version, lease: lease)
+    guard current.slots == slots else {
+      guard obstacle == nil else { throw unavailable }
+      throw ClientError(
+        .locked, "the lock has \(current.slots) slots, not \(slots)", outcome: .notApplied,
+        retryable: false)
+    }
+    guard position >= slots else {
+      // The holder's time to live starts now, not when it began to wait.
+      guard let renewal else { return try grant(timeToLive: 0) }
+      stage = .renewing
+      return .submit(renewal)
+    }
+    // Its turn cannot come before one of these is gone, and any of them may go first.
+    let keys = entries[position - slots..<position].map { Array($0.key)[...] }
+      .sorted { $0.lexicographicallyPrecedes($1) }
+    let range: KeyRange =
+      slots == 1 ? .key(keys[0]) : KeyRange(start: keys[0], end: .before(keys[slots - 1] + [0]))
+    stage = .waiting
+    return .wait(.awaitChange(RangeQuery(range: range, content: .keysOnly), after: revision))
+  }
+
+  private func grant(timeToLive: UInt64) throws(ClientError) -> Step {
+    guard let own, let lease else { throw .positionLost }
+    return .granted(
+      Grant(
+        name: queue.name, key: own.key, token: own.createRevision, lease: lease,
+        timeToLive: timeToLive))
+  }
+
+  private static func write(_ operation: Command.Operation) -> ClientRequest {
+    .write(Command(operation).encoded()[...])
+  }
+}
+
+extension ClientError {
+  fileprivate static let positionLost = ClientError(
+    .leaseNotFound,
+    "the position in the queue was lost because its lease expired; retry with a new Idempotency-Key",
+    outcome: .notApplied, retryable: true)
+}

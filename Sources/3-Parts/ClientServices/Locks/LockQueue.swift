@@ -1,0 +1,69 @@
+package import BinaryCodec
+package import ClientProtocol
+
+/// The holders and waiters of a lock, or the candidates of an election, oldest first.
+///
+/// Each has a key `NAME/LEASE` that is attached to its lease. That is etcd's layout, so clients of
+/// both protocols exclude each other.
+package struct LockQueue: Hashable, Sendable {
+  /// Which keys under `NAME/` take part.
+  package enum Scope: Hashable, Sendable {
+    /// Those without a further slash, so `a` and `a/b` are independent. Semaphores are possible.
+    case direct
+    /// All of them, as etcd's clients assume: `a/b` also queues for `a`.
+    case prefix
+  }
+
+  package private(set) var entries: [KeyValue] = []
+  package let name: Bytes
+  package let scope: Scope
+
+  package init(_ name: Bytes, scope: Scope) {
+    self.name = name
+    self.scope = scope
+  }
+
+  private var layout: LockGuard { LockGuard(name: name, token: Revision(0)) }
+
+  /// Reads what `load` needs.
+  package var query: RangeQuery { RangeQuery(range: layout.places) }
+
+  /// How many may hold it at a time.
+  package var slots: Int {
+    guard scope == .direct, let first = entries.first else { return 1 }
+    return LockGuard.slots(first.value)
+  }
+
+  package var holders: ArraySlice<KeyValue> { entries.prefix(slots) }
+  package var waiters: ArraySlice<KeyValue> { entries.dropFirst(slots) }
+
+  /// The queue that the result of `query` shows.
+  package func load(_ page: RangeResult) throws(ClientError) -> LockQueue {
+    guard !page.more else { throw .queueTooLong }
+    var queue = self
+    queue.replaceEntries(with: page.items)
+    return queue
+  }
+
+  mutating func apply(_ events: [KeyEvent]) {
+    var items = entries
+    for event in events {
+      items.removeAll { $0.key == event.key }
+      if case .put(let item) = event.kind { items.append(item) }
+    }
+    replaceEntries(with: items)
+  }
+
+  private mutating func replaceEntries(with items: [KeyValue]) {
+    entries = items.filter { scope == .prefix || layout.isPlace($0.key) }
+      .sorted { $0.createRevision < $1.createRevision }
+  }
+}
+
+extension ClientError {
+  /// One page does not hold the whole queue, so the holder may be missing from it.
+  package static let queueTooLong = ClientError(
+    .tooLarge,
+    "the keys under NAME/ are too many or too large to find the holder; use a name under which no "
+      + "data is stored", outcome: .notApplied, retryable: false)
+}

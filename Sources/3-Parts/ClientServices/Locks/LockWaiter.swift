@@ -1,0 +1,161 @@
+internal import ClientProtocol
+package import Determinism
+
+/// Runs a `LockAcquisition` for one request: waits, renews the lease, rides out leader changes, and
+/// leaves the queue if the request fails or is abandoned.
+package final class LockWaiter {
+  /// How long a client waits.
+  package struct Options {
+    /// For the lock to become free; nil: for as long as the request lasts.
+    package var wait: TimeSpan?
+    /// For the cluster to have a leader again; nil: for as long as the request lasts.
+    package var outageTolerance: TimeSpan?
+
+    package init(wait: TimeSpan? = nil, outageTolerance: TimeSpan? = nil) {
+      self.wait = wait
+      self.outageTolerance = outageTolerance
+    }
+  }
+
+  private var acquisition: LockAcquisition
+  private let options: Options
+  private let request: RequestContext
+  /// Has the timers and the subscription, and ends with the request.
+  private let scope: RequestContext
+  /// Has the calls, and outlives the request: only their results say what there is to undo.
+  private let calls: RequestContext
+  private var completion: Completion<LockAcquisition.Grant>?
+  private var isCallPending = false
+  private var isWaiting = false
+  private var hasWaited = false
+  private var isWaitOver = false
+
+  private init(_ acquisition: LockAcquisition, _ options: Options, _ request: RequestContext) {
+    self.acquisition = acquisition
+    self.options = options
+    self.request = request
+    scope = request.child()
+    calls = request.detached()
+  }
+
+  /// Acquires a lock or wins an election.
+  package static func acquire(
+    _ acquisition: LockAcquisition, _ options: Options, in context: RequestContext,
+    _ completion: @escaping Completion<LockAcquisition.Grant>
+  ) {
+    guard !context.isEnded else { return }
+    let waiter = LockWaiter(acquisition, options, context)
+    waiter.completion = completion
+    waiter.scope.onEnd(waiter.abandon)
+    waiter.run(waiter.acquisition.start())
+  }
+
+  private func run(_ step: LockAcquisition.Step) {
+    switch step {
+    case .submit(let call): submit(call, failingSince: nil)
+    case .wait(let change): wait(for: change)
+    case .granted(let grant): finish(.success(grant))
+    case .failed(let error): finish(.failure(error))
+    }
+  }
+
+  private func submit(_ call: ClientRequest, failingSince: Instant?) {
+    isCallPending = true
+    calls.submit(call) { [self] reply in
+      isCallPending = false
+      guard !scope.isEnded else { return withdraw(after: acquisition.handle(reply.body)) }
+      let since = failingSince ?? scope.now
+      if case .failed(let error) = reply.body, error.isOutage,
+        options.outageTolerance.map({ scope.now.since(since) < $0 }) ?? true
+      {
+        return scope.schedule(after: Limits.retryDelay) { self.submit(call, failingSince: since) }
+      }
+      run(acquisition.handle(reply.body))
+    }
+  }
+
+  private func wait(for change: ClientRequest) {
+    guard options.wait?.nanoseconds != 0, !isWaitOver else {
+      return finish(.failure(acquisition.unavailable))
+    }
+    if !hasWaited { startTimers() }
+    isWaiting = true
+    let options = WatchSubscription.Options(duration: Limits.queueCheckInterval)
+    WatchSubscription(change, options, in: scope).next { [self] news in
+      isWaiting = false
+      switch news {
+      case .reply(let reply): run(acquisition.handle(reply.body))
+      case .end(let error):
+        scope.schedule(after: Limits.retryDelay) { [self] in
+          run(acquisition.handle(error.map { .failed($0) } ?? .progress(scope.stamp.revision)))
+        }
+      }
+    }
+  }
+
+  private func startTimers() {
+    hasWaited = true
+    scheduleRenewal()
+    guard let wait = options.wait else { return }
+    scope.schedule(after: wait) { [self] in
+      isWaitOver = true
+      // A client whose turn has just come still gets the lock.
+      if isWaiting { finish(.failure(acquisition.unavailable)) }
+    }
+  }
+
+  private func scheduleRenewal() {
+    guard let renewal = acquisition.renewal, case .new(_, let timeToLive, _) = acquisition.source
+    else { return }
+    scope.schedule(after: .milliseconds(min(timeToLive / 3, Limits.renewalMilliseconds))) {
+      [self] in
+      // A lease that has expired shows at the next read of the queue.
+      scope.submit(renewal) { _ in }
+      scheduleRenewal()
+    }
+  }
+
+  private func finish(_ result: Result<LockAcquisition.Grant, ClientError>) {
+    guard let completion = completion.take() else { return }
+    scope.end()
+    request.adoptStamp(of: calls)
+    if case .success = result { calls.end() } else { withdraw(delay: nil) }
+    completion(result)
+  }
+
+  // MARK: Leaving the queue
+
+  private func abandon() {
+    guard completion.take() != nil, !isCallPending else { return }
+    withdraw(after: nil)
+  }
+
+  /// - Parameter step: what the call led to that was pending when the client left.
+  private func withdraw(after step: LockAcquisition.Step?) {
+    switch (acquisition.source, step) {
+    // The client held the lock before this request, and still believes so.
+    case (.existing, .granted?) where acquisition.isReentry: calls.end()
+    case (.new(_, _, _?), _): withdraw(delay: Limits.reconnectGrace)
+    case (.new, _), (.existing, _): withdraw(delay: nil)
+    }
+  }
+
+  private func withdraw(delay: TimeSpan?) {
+    guard let withdrawal = acquisition.withdrawal else { return calls.end() }
+    calls.undo(withdrawal, after: delay)
+  }
+}
+
+extension RequestContext {
+  /// Makes a call that undoes a part of a request, through outages, and then ends this context.
+  func undo(_ call: ClientRequest, after delay: TimeSpan? = nil) {
+    limitDuration(to: Limits.cleanupTimeout)
+    if let delay { return schedule(after: delay) { self.undo(call) } }
+    submit(call) { [self] reply in
+      guard case .failed(let error) = reply.body, error.isOutage || error.code == .overloaded,
+        now < deadline
+      else { return end() }
+      undo(call, after: Limits.retryDelay)
+    }
+  }
+}

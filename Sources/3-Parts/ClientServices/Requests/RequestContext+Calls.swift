@@ -1,0 +1,76 @@
+package import ClientProtocol
+
+/// Receives the result of a service; not called if the request has ended before.
+package typealias Completion<Value> = (Result<Value, ClientError>) -> Void
+
+extension RequestContext {
+  /// Validates and applies a write. A rejection by the state machine is a failure.
+  package func write(
+    _ operation: Command.Operation, _ options: WriteOptions = WriteOptions(),
+    _ completion: @escaping Completion<CommandResult>
+  ) {
+    do throws(ClientError) {
+      submit(try services.encode(operation, options)) { reply in
+        completion(Result { () throws(ClientError) in try reply.body.result() })
+      }
+    } catch {
+      completion(.failure(error))
+    }
+  }
+
+  /// Sends a call. `next` continues the request with the response; what it throws, and a failure of
+  /// the call, go to `completion`.
+  func step<Value>(
+    _ request: ClientRequest, _ completion: @escaping Completion<Value>,
+    next: @escaping (ClientReply.Body) throws(ClientError) -> Void
+  ) {
+    submit(request) { reply in
+      if case .failed(let error) = reply.body { return completion(.failure(error)) }
+      do throws(ClientError) { try next(reply.body) } catch { completion(.failure(error)) }
+    }
+  }
+}
+
+// The leader that responds may run another version, so no response is taken for granted.
+extension ClientReply.Body {
+  /// Of a write that was applied.
+  package func result() throws(ClientError) -> CommandResult {
+    guard case .written(let result) = self else { throw failure }
+    if case .refused(let refusal) = result.outcome { throw ClientError(refusal) }
+    return result
+  }
+
+  /// Of a read.
+  package func page() throws(ClientError) -> RangeResult {
+    guard case .range(let page) = self else { throw failure }
+    return page
+  }
+
+  /// The error to report if this is not the response that was expected.
+  package var failure: ClientError {
+    if case .failed(let error) = self { error } else { .unexpectedReply }
+  }
+}
+
+extension ClientError {
+  package static let unexpectedReply = ClientError(
+    .internalError, "unexpected response from another node; check that all run the same version",
+    outcome: .unknown, retryable: false)
+
+  static let deadlineExceeded = ClientError(
+    .timeout, "the request timed out; retry it, or allow more time", outcome: .notApplied,
+    retryable: true)
+
+  /// Input that no retry can make valid.
+  package static func badRequest(_ message: String) -> ClientError {
+    ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
+  }
+
+  /// Whether the cluster is between two leaders, or this node has lost contact with it.
+  var isOutage: Bool {
+    [.notLeader, .noQuorum, .timeout, .connectionLost, .starting, .stopping, .transferring]
+      .contains(code)
+  }
+
+  var isDenial: Bool { code == .unauthenticated || code == .permissionDenied }
+}

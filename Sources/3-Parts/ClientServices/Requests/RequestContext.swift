@@ -1,0 +1,128 @@
+package import ClientProtocol
+package import Determinism
+package import RaftTypes
+
+/// One client request: who made it, how long it may take, and everything that it has started.
+///
+/// The protocol that creates a context calls `end` when the request is finished or abandoned. That
+/// cancels its timers, subscriptions and child contexts, and no callback of it runs afterwards.
+package final class RequestContext {
+  package let services: Services
+  /// Nil only while authentication is disabled, or for requests that need none.
+  package let caller: Caller?
+  /// For each call to the node.
+  package let timeout: TimeSpan
+  /// For all calls together.
+  package private(set) var deadline = Instant.distantFuture
+  /// No read is served from an older state.
+  package var minIndex: LogIndex?
+  package private(set) var isEnded = false
+  private var lastStamp: ReplyStamp?
+  private var cleanups: [(() -> Void)?] = []
+  private var freeSlots: [Int] = []
+
+  package init(_ services: Services, caller: Caller?, timeout: TimeSpan) {
+    self.services = services
+    self.caller = caller
+    self.timeout = timeout
+    services.openContexts += 1
+  }
+
+  /// Of the latest response, so that a client that passes it back reads its own writes.
+  package var stamp: ReplyStamp { lastStamp ?? services.port.stamp }
+
+  package var now: Instant { services.environment.now }
+
+  /// Moves the deadline to `limit` from now, unless it is earlier.
+  package func limitDuration(to limit: TimeSpan) { deadline = min(deadline, now + limit) }
+
+  // MARK: Lifetime
+
+  /// Ends the request. Calling it again has no effect.
+  package func end() {
+    guard !isEnded else { return }
+    isEnded = true
+    services.openContexts -= 1
+    let pending = cleanups
+    cleanups = []
+    for cleanup in pending { cleanup?() }
+  }
+
+  /// Runs `cleanup` when the request ends, or now if it has.
+  /// - Returns: a closure that unregisters it; call it at most once.
+  @discardableResult
+  func onEnd(_ cleanup: @escaping () -> Void) -> () -> Void {
+    guard !isEnded else {
+      cleanup()
+      return {}
+    }
+    let slot = freeSlots.popLast() ?? cleanups.count
+    if slot == cleanups.count { cleanups.append(cleanup) } else { cleanups[slot] = cleanup }
+    return {
+      guard !self.isEnded else { return }
+      self.cleanups[slot] = nil
+      self.freeSlots.append(slot)
+    }
+  }
+
+  /// A part of this request that may end before it.
+  package func child() -> RequestContext {
+    let child = detached()
+    child.deadline = deadline
+    child.onEnd(onEnd(child.end))
+    return child
+  }
+
+  /// A context of the same caller that outlives this one, to undo what an abandoned request began.
+  func detached() -> RequestContext {
+    let context = RequestContext(services, caller: caller, timeout: timeout)
+    context.minIndex = minIndex
+    return context
+  }
+
+  // MARK: Work
+
+  /// Runs `body` after `delay`.
+  package func schedule(after delay: TimeSpan, _ body: @escaping () -> Void) {
+    guard !isEnded else { return }
+    var unregister: (() -> Void)?
+    let cancel = services.environment.schedule(after: delay) {
+      guard !self.isEnded else { return }
+      unregister?()
+      body()
+    }
+    unregister = onEnd(cancel)
+  }
+
+  /// Sends one call to the node. After the deadline it fails without being sent.
+  package func submit(
+    _ request: ClientRequest, minIndex: LogIndex? = nil,
+    _ completion: @escaping (ClientReply) -> Void
+  ) {
+    submit(request, as: caller, minIndex: minIndex, completion)
+  }
+
+  func submit(
+    _ request: ClientRequest, as caller: Caller?, minIndex: LogIndex? = nil,
+    _ completion: @escaping (ClientReply) -> Void
+  ) {
+    guard !isEnded else { return }
+    let remaining = deadline == .distantFuture ? timeout : min(timeout, deadline.since(now))
+    guard remaining.nanoseconds > 0 else {
+      return completion(ClientReply(stamp: stamp, body: .failed(.deadlineExceeded)))
+    }
+    services.pendingCalls += 1
+    let handler = ReplyHandler { reply in
+      self.services.pendingCalls -= 1
+      guard !self.isEnded else { return }
+      self.lastStamp = reply.stamp
+      completion(reply)
+    }
+    services.submit(
+      request, as: caller, timeout: remaining, minIndex: minIndex ?? self.minIndex, to: handler,
+      tag: 0)
+  }
+
+  /// Takes over the stamp of a response that a related context received.
+  func adoptStamp(of other: RequestContext) { lastStamp = other.lastStamp ?? lastStamp }
+}

@@ -1,0 +1,112 @@
+package import BinaryCodec
+package import ClientProtocol
+package import Determinism
+package import RaftTypes
+
+/// The only way from a protocol to the node. Every request passes its authentication, validation
+/// and audit, whichever protocol it came by.
+///
+/// Not thread-safe: all calls and callbacks run where `environment` runs its timers.
+package final class Services {
+  let port: any CallPort
+  let environment: any ServiceEnvironment
+  package var authenticator: (any Authenticator)?
+  package var requiresAuthentication = false
+  /// Nil: there is no audit log.
+  package var audit: (any AuditSink)?
+  /// Contexts that have not ended, including those that clean up after a client.
+  package internal(set) var openContexts = 0
+  /// Calls of those contexts that the node has not responded to.
+  package internal(set) var pendingCalls = 0
+  var sessionRenewals = SessionRenewals()
+
+  package init(port: any CallPort, environment: any ServiceEnvironment) {
+    self.port = port
+    self.environment = environment
+  }
+
+  /// Runs a request that is a single call, and so needs no context to clean up after it.
+  /// `receiver` gets exactly one response.
+  package func submit(
+    _ request: ClientRequest, as caller: Caller?, timeout: TimeSpan, minIndex: LogIndex?,
+    to receiver: any ReplyReceiver, tag: UInt64
+  ) {
+    let call = ClientCall(
+      request, minIndex: minIndex, timeoutMilliseconds: timeout.callTimeout, caller: caller)
+    guard let audit else { return port.submit(call, from: receiver, tag: tag) }
+    let audited = ReplyHandler { reply in
+      if let event = AuditEvent(call, reply.body) { audit.record(event) }
+      receiver.deliver(reply, tag: tag)
+    }
+    port.submit(call, from: audited, tag: 0)
+  }
+
+  /// Calls `completion` once this node has applied all that was committed before this call.
+  package func synchronize(
+    timeout: TimeSpan? = nil, _ completion: @escaping (Result<ReplyStamp, ClientError>) -> Void
+  ) {
+    let handler = ReplyHandler { reply in
+      if case .failed(let error) = reply.body { return completion(.failure(error)) }
+      completion(.success(reply.stamp))
+    }
+    submit(
+      .examine(.keys([]), .linearizable), as: .cluster,
+      timeout: timeout ?? Limits.synchronizeTimeout, minIndex: nil, to: handler, tag: 0)
+  }
+
+  /// Validates and encodes a write, and draws the ID of a lease that it creates.
+  package func encode(
+    _ operation: Command.Operation, _ options: WriteOptions = WriteOptions()
+  ) throws(ClientError) -> ClientRequest {
+    try operation.checkSizes()
+    var command = Command(operation, lock: options.lock)
+    // The fingerprint comes first: a retry draws another lease ID.
+    if let name = options.idempotencyKey {
+      command.key = OperationKey(name: name, of: options.fingerprint ?? operation)
+    }
+    switch operation {
+    case .lease(.grant(nil, let timeToLive)):
+      command.operation = .lease(.grant(id: newLeaseID(), timeToLive: timeToLive))
+    case .putFor(var put, let timeToLive):
+      put.lease = newLeaseID()
+      command.operation = .putFor(put, timeToLive: timeToLive)
+    case .release(let lock): command.lock = command.lock ?? lock
+    case _: break
+    }
+    return .write(command.encoded()[...])
+  }
+
+  /// Whoever knows the ID of a lease can use it. A collision is too unlikely to retry: with a
+  /// million leases, one grant in 10^10 fails.
+  package func newLeaseID() -> LeaseID {
+    LeaseID(1 + environment.randomNumber() % (Limits.leaseID - 1))
+  }
+}
+
+/// What a client makes a write depend on.
+package struct WriteOptions {
+  package var idempotencyKey: Bytes?
+  package var lock: LockGuard?
+  /// What the idempotency key stands for, if the command is only one step of the request.
+  var fingerprint: Command.Operation?
+
+  package init(idempotencyKey: Bytes? = nil, lock: LockGuard? = nil) {
+    self.idempotencyKey = idempotencyKey
+    self.lock = lock
+  }
+}
+
+final class ReplyHandler: ReplyReceiver {
+  private let body: (ClientReply) -> Void
+
+  init(_ body: @escaping (ClientReply) -> Void) { self.body = body }
+
+  func deliver(_ reply: ClientReply, tag: UInt64) { body(reply) }
+}
+
+extension TimeSpan {
+  /// In whole milliseconds, rounded up.
+  var callTimeout: UInt32 {
+    UInt32(clamping: milliseconds + (nanoseconds % 1_000_000 == 0 ? 0 : 1))
+  }
+}

@@ -1,0 +1,84 @@
+package import BinaryCodec
+package import ClientProtocol
+internal import Determinism
+
+/// What an application keeps about a visitor, shared by all its instances.
+///
+/// It is three keys on one lease: the value, the user's name, and an entry in the user's index.
+package struct WebSession: Sendable {
+  /// 128 bits as hexadecimal digits.
+  static let idLength = 32
+  private static let prefix = Array("websessions/".utf8)[...]
+  private static let indexPrefix = Array("websessions-of/".utf8)[...]
+
+  package let id: Bytes
+  /// Empty: nobody has logged in.
+  package let user: Bytes
+  package var value: Bytes = []
+  /// Of the last change of `value`.
+  package var revision = Revision(0)
+
+  static func newID(_ environment: any ServiceEnvironment) -> Bytes {
+    var digits: Bytes = []
+    for _ in 0..<2 {
+      let number = String(environment.randomNumber(), radix: 16)
+      digits += String(repeating: "0", count: idLength / 2 - number.utf8.count).utf8
+      digits += number.utf8
+    }
+    return digits
+  }
+
+  static func isID(_ text: Bytes) -> Bool {
+    text.count == idLength && text.allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
+  }
+
+  var key: Bytes { Self.prefix + id }
+  var userKey: Bytes { key + "/user".utf8 }
+  var keys: [Bytes] { [key, userKey] + (user.isEmpty ? [] : [Self.index(of: user).start + id]) }
+
+  /// Where the IDs of a user's sessions are. A slash in the name must not lead to another user.
+  static func index(of user: Bytes) -> KeyRange {
+    var name: Bytes = []
+    for byte in user {
+      switch byte {
+      case UInt8(ascii: "/"): name += "%2F".utf8
+      case UInt8(ascii: "%"): name += "%25".utf8
+      case _: name.append(byte)
+      }
+    }
+    return .prefix(indexPrefix + name + "/".utf8)
+  }
+
+  /// `key` with `*` for the session ID in it: whoever knows the ID is logged in.
+  static func redacted(_ key: Bytes) -> Bytes {
+    guard key.starts(with: prefix) || key.starts(with: indexPrefix) else { return key }
+    let segments = key.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+    // The end of a range may be an ID with one more byte, or with its last digit incremented.
+    let hidden = segments.map { segment -> Bytes in
+      isID(segment.prefix(idLength - 1) + "0".utf8) ? [UInt8(ascii: "*")] : segment
+    }
+    return Bytes(hidden.joined(separator: "/".utf8))
+  }
+}
+
+/// Which sessions this node has renewed lately, so that only some page views are writes.
+///
+/// A session's lease is an eighth longer than its TTL, and the first use after such an eighth renews
+/// it. So it lives for at least its TTL after each use.
+struct SessionRenewals {
+  private var due = ChunkedMap<LeaseID, Instant>()
+
+  static func leaseTime(for timeToLive: UInt64) -> UInt64 {
+    let longest = UInt64(Int64.max / 1_000_000)
+    let bounded = min(timeToLive, longest - longest / 8)
+    return bounded + bounded / 8
+  }
+
+  func isDue(_ lease: LeaseID, at now: Instant) -> Bool { due[lease].map { $0 <= now } ?? true }
+
+  mutating func note(_ lease: LeaseID, leaseTime: UInt64, at now: Instant) {
+    // Forgetting costs each session one early renewal.
+    if due.count >= Limits.sessionRenewals { due = ChunkedMap() }
+    due[lease] = now + .milliseconds(min(leaseTime / 9, Limits.renewalMilliseconds))
+  }
+}

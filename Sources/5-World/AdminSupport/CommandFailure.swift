@@ -1,0 +1,41 @@
+package import ClientProtocol
+
+/// Why an administrative operation failed.
+package struct CommandFailure: Error, CustomStringConvertible {
+  /// The kind of outcome. The raw value is kvctl's exit status.
+  package enum Status: Int32, Sendable {
+    case done = 0
+    case failed = 1
+    case usage = 2
+    /// Not found, or a comparison failed.
+    case negative = 3
+    case unavailable = 4
+  }
+
+  package let status: Status
+  /// One line with the object, the cause and the next step.
+  package let message: String
+
+  package init(_ message: String, status: Status = .failed) {
+    self.status = status
+    self.message = message
+  }
+
+  package var description: String { message }
+}
+
+extension CommandFailure.Status {
+  package init(_ error: ClientError) {
+    self =
+      switch error.code {
+      case .notFound, .compareFailed, .leaseNotFound, .locked, .lockLost: .negative
+      case .notLeader, .noQuorum, .timeout, .overloaded, .starting, .stopping, .transferring,
+        .connectionLost, .diskFull, .memoryFull:
+        .unavailable
+      case .transferFailed, .changeUnderWay, .tooLarge, .badRequest, .compacted, .futureRevision,
+        .sessionExpired, .methodNotAllowed, .internalError, .leaseExists, .notANumber,
+        .operationDiffers, .settled, .unauthenticated, .permissionDenied, .alreadyExists:
+        .failed
+      }
+  }
+}

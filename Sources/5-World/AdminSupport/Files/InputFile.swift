@@ -1,0 +1,95 @@
+package import BinaryCodec
+internal import Glibc
+internal import SystemPackage
+
+/// A file, or standard input when its name is `-`, read in chunks.
+package struct InputFile: ~Copyable {
+  private let descriptor: FileDescriptor
+  private let isOwned: Bool
+  /// Where `rewind` returns to; nil: what was read of this input is gone, as of a pipe.
+  private let start: Int64?
+  let name: String
+  private let monitor: any ProgressMonitor
+
+  /// - Parameter monitor: can interrupt a wait for input.
+  package init(_ path: String, monitor: any ProgressMonitor) throws(CommandFailure) {
+    self.monitor = monitor
+    name = path == "-" ? "standard input" : path
+    isOwned = path != "-"
+    if isOwned {
+      do {
+        descriptor = try FileDescriptor.open(FilePath(path), .readOnly, options: [.closeOnExec])
+      } catch {
+        throw CommandFailure("cannot open \(path): \(error)")
+      }
+    } else {
+      descriptor = .standardInput
+    }
+    start = Self.size(of: descriptor) == nil ? nil : try? descriptor.seek(offset: 0, from: .current)
+  }
+
+  deinit { if isOwned { try? descriptor.close() } }
+
+  /// Whether `path` is a regular file: a pipe or standard input can be read only once.
+  package static func canBeReread(_ path: String) -> Bool {
+    var status = stat()
+    return path != "-" && stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+  }
+
+  /// Whether everything can be read a second time.
+  var isRepeatable: Bool { start != nil }
+
+  /// Goes back to where reading began. Only of an input that `isRepeatable`.
+  func rewind() throws(CommandFailure) {
+    guard let start, (try? descriptor.seek(offset: start, from: .start)) != nil else {
+      throw CommandFailure("cannot read \(name) a second time")
+    }
+  }
+
+  /// Bytes in the file; nil when nobody can tell, as of a pipe.
+  var size: Int? { Self.size(of: descriptor) }
+
+  private static func size(of descriptor: FileDescriptor) -> Int? {
+    guard let place = try? descriptor.seek(offset: 0, from: .current),
+      let end = try? descriptor.seek(offset: 0, from: .end),
+      (try? descriptor.seek(offset: place, from: .start)) != nil
+    else { return nil }
+    return Int(end)
+  }
+
+  /// The next chunk, at most `count` bytes; empty at the end.
+  func read(_ count: Int = 256 << 10) throws(CommandFailure) -> [UInt8] {
+    while !isReady {
+      guard !monitor.isInterrupted else {
+        throw CommandFailure("interrupted while waiting for \(name)")
+      }
+    }
+    do {
+      return try [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
+        filled = try descriptor.read(into: UnsafeMutableRawBufferPointer(buffer))
+      }
+    } catch {
+      throw CommandFailure("cannot read \(name): \(error)")
+    }
+  }
+
+  /// Whether `read` will not wait; looks for a tenth of a second, or until a signal.
+  private var isReady: Bool {
+    var place = pollfd(fd: descriptor.rawValue, events: Int16(POLLIN), revents: 0)
+    let found = poll(&place, 1, 100)
+    return found > 0 || (found < 0 && errno != EINTR)
+  }
+
+  /// Everything, if that is at most `limit` bytes.
+  package func readAll(limit: Int) throws(CommandFailure) -> Bytes {
+    var bytes: [UInt8] = []
+    while true {
+      let chunk = try read()
+      if chunk.isEmpty { return bytes[...] }
+      guard bytes.count + chunk.count <= limit else {
+        throw CommandFailure("\(name) is longer than \(limit) bytes, the most that is sent")
+      }
+      bytes += chunk
+    }
+  }
+}

@@ -1,0 +1,19 @@
+internal import Glibc
+internal import SystemPackage
+
+/// Paths that a user has given.
+package enum Paths {
+  /// `path` relative to the working directory, normalized. Symbolic links are not resolved.
+  package static func absolute(_ path: String) throws(CommandFailure) -> String {
+    guard !path.isEmpty else {
+      throw CommandFailure("a directory's name is empty: is a variable not set?", status: .usage)
+    }
+    let given = FilePath(path)
+    guard !given.isAbsolute else { return given.lexicallyNormalized().string }
+    guard let working = getcwd(nil, 0) else {
+      throw CommandFailure("the working directory is gone: name an absolute path")
+    }
+    defer { free(working) }
+    return FilePath(String(cString: working)).pushing(given).lexicallyNormalized().string
+  }
+}

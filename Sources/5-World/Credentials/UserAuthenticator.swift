@@ -1,0 +1,205 @@
+package import BinaryCodec
+package import ClientProtocol
+package import ClientServices
+internal import Crypto
+internal import FoundationEssentials
+internal import JSONText
+package import KeyValueStore
+package import NIOCore
+
+/// Checks passwords, tokens and certificate names against the users that this node has applied.
+/// Used on the node's event loop.
+///
+/// Results are cached for some minutes under a keyed hash of the credential. They hold only while
+/// the user's entry is unchanged, so a new password takes effect at once.
+package final class UserAuthenticator: Authenticator {
+  /// A password that was right.
+  private struct Login {
+    let entry: RightsTable.Entry
+    let token: AccessToken
+    let cachedUntil: UInt64
+  }
+
+  private struct Waiter {
+    let isWanted: () -> Bool
+    let completion: Completion<Login>
+  }
+
+  private let queue: HashQueue
+  private let secret = SymmetricKey(size: .bits256)
+  private let strength: (cost: UInt8, passes: UInt8)
+  private let clock: () -> UInt64
+  private var rights: RightsTable?
+  private var logins: [Data: Login] = [:]
+  /// Tokens whose signature was verified.
+  private var tokens: [Data: Token] = [:]
+  /// Clients that start together bring the same password, which is hashed once for all of them.
+  private var waiters: [Data: [Waiter]] = [:]
+  package private(set) var generation: UInt64 = 0
+
+  /// - Parameters:
+  ///   - strength: scrypt's parameters for new passwords; tests use cheaper ones.
+  ///   - clock: milliseconds since 1970.
+  package init(
+    on loop: any EventLoop, strength: (cost: UInt8, passes: UInt8)? = nil,
+    clock: @escaping () -> UInt64
+  ) {
+    queue = HashQueue(on: loop)
+    self.strength = strength ?? (Limits.cost, Limits.passes)
+    self.clock = clock
+  }
+
+  /// Takes the users as they are now.
+  package func update(_ rights: RightsTable) {
+    self.rights = rights
+    generation += 1
+  }
+
+  /// Ends its threads.
+  package func stop() {
+    queue.stop()
+    waiters = [:]
+  }
+
+  /// See `Authenticator`.
+  package func isRoot(_ caller: Caller) -> Bool { rights?.isRoot(caller) ?? false }
+  package func hasUser(_ name: String) -> Bool { rights?.entry(of: name) != nil }
+
+  /// See `Authenticator`.
+  package func claimedUser(in credential: Credential) -> String? {
+    switch credential {
+    case .certificate(let name): name
+    case .token(let text): Token.read(text)?.token.user
+    case .basic(let text): Self.split(text)?.user
+    }
+  }
+
+  /// See `Authenticator`.
+  package func identify(
+    _ credential: Credential, isWanted: @escaping () -> Bool,
+    _ completion: @escaping Completion<Caller>
+  ) {
+    switch credential {
+    case .certificate(let name):
+      completion(hasUser(name) ? .success(.user(name, password: 0)) : .failure(.unknownCertificate))
+    case .token(let text): completion(verify(token: text))
+    case .basic(let text):
+      guard let (user, password) = Self.split(text) else {
+        return completion(.failure(.wrongPassword))
+      }
+      verify(user, password, needsToken: false, isWanted) { result in
+        completion(result.map { .user(user, password: $0.entry.number) })
+      }
+    }
+  }
+
+  /// See `Authenticator`.
+  package func logIn(
+    _ user: String, password: Bytes, isWanted: @escaping () -> Bool,
+    _ completion: @escaping Completion<AccessToken>
+  ) {
+    verify(user, password, needsToken: true, isWanted) { completion($0.map(\.token)) }
+  }
+
+  /// See `Authenticator`.
+  package func hash(
+    _ password: Bytes, isWanted: @escaping () -> Bool,
+    _ completion: @escaping Completion<PasswordRecord>
+  ) {
+    guard (1...Limits.password).contains(password.count) else {
+      return completion(.failure(.badPassword))
+    }
+    queue.run(isWanted: isWanted) { [strength] in
+      PasswordRecord.make(password, cost: strength.cost, passes: strength.passes)
+    } completion: {
+      completion($0.flatMap { $0.map { .success($0) } ?? .failure(.badPassword) })
+    }
+  }
+
+  private func verify(token text: Bytes) -> Result<Caller, ClientError> {
+    let digest = digest(text)
+    if tokens[digest] == nil, let (token, message, signature) = Token.read(text),
+      let entry = rights?.entry(of: token.user), entry.number == token.password,
+      entry.password?.verifies(signature, of: message) == true
+    {
+      if tokens.count >= Limits.remembered { tokens.removeAll(keepingCapacity: true) }
+      tokens[digest] = token
+    }
+    guard let token = tokens[digest], token.end > clock(),
+      let entry = rights?.entry(of: token.user), entry.number == token.password,
+      entry.changed == token.rights
+    else { return .failure(.badToken) }
+    return .success(.user(token.user, password: token.password))
+  }
+
+  /// - Parameter needsToken: a cached login serves only if its token is still valid.
+  private func verify(
+    _ user: String, _ password: Bytes, needsToken: Bool, _ isWanted: @escaping () -> Bool,
+    _ completion: @escaping Completion<Login>
+  ) {
+    let entry = rights?.entry(of: user)
+    let prefix = "\(entry?.number ?? 0):\(user.utf8.count):\(user)"
+    let digest = digest(Array(prefix.utf8)[...] + password)
+    if let login = logins[digest], login.cachedUntil > clock(), !needsToken || login.entry == entry
+    {
+      return completion(.success(login))
+    }
+    waiters[digest, default: []].append(Waiter(isWanted: isWanted, completion: completion))
+    guard waiters[digest]?.count == 1 else { return }
+    queue.run(isWanted: { self.waiters[digest]?.contains { $0.isWanted() } ?? false }) {
+      [strength] () -> SecretKey? in
+      if let record = entry?.password { return record.key(of: password) }
+      // As slow as for a user who exists, so that nobody can tell the difference.
+      _ = SecretKey(password, salt: [0], cost: strength.cost, passes: strength.passes)
+      return nil
+    } completion: { [self] hashed in
+      let result = hashed.flatMap { login(of: user, checked: entry, with: $0) }
+      if case .success(let login) = result {
+        if logins.count >= Limits.remembered { logins.removeAll(keepingCapacity: true) }
+        logins[digest] = login
+      }
+      for waiter in waiters.removeValue(forKey: digest) ?? [] { waiter.completion(result) }
+    }
+  }
+
+  private func login(
+    of user: String, checked: RightsTable.Entry?, with key: SecretKey?
+  ) -> Result<Login, ClientError> {
+    // The password may have changed while it was hashed.
+    guard let key, let entry = rights?.entry(of: user), entry.number == checked?.number else {
+      return .failure(.wrongPassword)
+    }
+    let expiry = clock() + Limits.tokenMilliseconds
+    let token = Token(user: user, password: entry.number, rights: entry.changed, end: expiry)
+    guard let text = token.signed(by: key) else { return .failure(.wrongPassword) }
+    return .success(
+      Login(
+        entry: entry, token: AccessToken(text: text, expiry: expiry),
+        cachedUntil: clock() + UInt64(Limits.memory.nanoseconds / 1_000_000)))
+  }
+
+  private static func split(_ text: Bytes) -> (user: String, password: Bytes)? {
+    guard text.count <= 2 * Limits.password, let bytes = Base64.decode(text),
+      let colon = bytes.firstIndex(of: UInt8(ascii: ":"))
+    else { return nil }
+    return (String(decoding: bytes[..<colon], as: UTF8.self), bytes[(colon + 1)...])
+  }
+
+  private func digest(_ text: Bytes) -> Data {
+    Data(HMAC<SHA256>.authenticationCode(for: Array(text), using: secret))
+  }
+}
+
+extension ClientError {
+  fileprivate static let wrongPassword = denial("invalid user name or password")
+  fileprivate static let badToken = denial(
+    "the token is invalid, has expired, or predates a change of the user's password or "
+      + "permissions; log in again")
+  fileprivate static let unknownCertificate = denial(
+    "the certificate names no user of this cluster")
+  fileprivate static let badPassword = badRequest("a password has 1 to \(Limits.password) bytes")
+
+  private static func denial(_ message: String) -> ClientError {
+    ClientError(.unauthenticated, message, outcome: .notApplied, retryable: false)
+  }
+}

@@ -1,0 +1,33 @@
+/// An error in a node's configuration.
+package enum ConfigurationFault: Error, CustomStringConvertible {
+  case unknownFlag(String)
+  case missingValue(String)
+  case repeated(String)
+  case several(String, file: String)
+  case unreadable(file: String, reason: String)
+  case unknownKey(String, file: String)
+  case missing(ConfigurationKey)
+  case unusable(ConfigurationKey, String, String)
+  case contradiction(ConfigurationKey, ConfigurationKey, String)
+
+  package var description: String {
+    switch self {
+    case .unknownFlag(let flag):
+      "\(flag) is no option of kvnode; the options are --config, "
+        + ConfigurationKey.allCases.map(\.flag).joined(separator: ", ")
+    case .missingValue(let flag): "\(flag) needs a value"
+    case .repeated(let flag): "\(flag) is given twice: give it once"
+    case .several(let key, let file): "\(file): \(key) is a list: give it one value"
+    case .unreadable(let file, let reason): "the file \(file) cannot be used: \(reason)"
+    case .unknownKey(let key, let file):
+      "\(file): \(key) is no key of kvnode; the keys are "
+        + ConfigurationKey.allCases.map(\.rawValue).joined(separator: ", ")
+    case .missing(let key):
+      "\(key.rawValue) is not set: give it in the file, as \(key.flag) or as \(key.variable)"
+    case .unusable(let key, let value, let expected):
+      "\(key.rawValue): \"\(value)\" is not usable; expected \(expected)"
+    case .contradiction(let one, let other, let why):
+      "\(one.rawValue) and \(other.rawValue) do not go together: \(why)"
+    }
+  }
+}

@@ -1,0 +1,89 @@
+internal import Foundation
+internal import Yams
+
+/// A parsed node.yaml. Values are kept as written: YAML's types do not apply, so `on` stays a word.
+package struct ConfigurationFile {
+  /// The name of the file in a node's directory.
+  package static let name = "node.yaml"
+
+  package let path: String
+  package let text: String
+  /// Each value under its dotted key, which may be unknown.
+  let entries: [(key: String, value: Yams.Node)]
+  private let root: Yams.Node.Mapping
+
+  package init(path: String) throws(ConfigurationFault) {
+    let bytes: Data
+    do {
+      let handle = try FileHandle(forReadingFrom: URL(filePath: path))
+      defer { try? handle.close() }
+      bytes = try handle.read(upToCount: Limits.fileBytes + 1) ?? Data()
+    } catch {
+      throw .unreadable(file: path, reason: "it does not exist, or may not be read")
+    }
+    guard bytes.count <= Limits.fileBytes else {
+      throw .unreadable(file: path, reason: "it is longer than \(Limits.fileBytes) bytes")
+    }
+    let content = bytes.dropFirst(bytes.starts(with: "\u{FEFF}".utf8) ? 3 : 0)
+    try self.init(text: String(decoding: content, as: UTF8.self), path: path)
+  }
+
+  /// - Parameter path: names the file in errors.
+  package init(text: String, path: String = name) throws(ConfigurationFault) {
+    let document: Yams.Node?
+    do {
+      document = try Yams.compose(yaml: text)
+    } catch {
+      throw .unreadable(file: path, reason: "\(error)")
+    }
+    guard let root = document?.mapping else {
+      throw .unreadable(file: path, reason: "it holds no keys; see docs/CONFIGURATION.md")
+    }
+    self.path = path
+    self.text = text
+    self.root = root
+    // Keys have two components at most, and aliases can expand a small file into a huge tree.
+    let top = root.map { (key: $0.key.scalar?.string ?? "?", value: $0.value) }
+    let nested = top.flatMap { section, value in
+      (value.mapping ?? [:]).map { (key: "\(section).\($0.scalar?.string ?? "?")", value: $1) }
+    }
+    entries =
+      top.filter { $0.value.mapping == nil } + nested.filter { $0.value.mapping?.isEmpty != true }
+  }
+
+  /// All values. An unknown key is an error, so that a typo does not become a default.
+  func values() throws(ConfigurationFault) -> [ConfigurationKey: [String]] {
+    var values: [ConfigurationKey: [String]] = [:]
+    for (name, value) in entries {
+      guard value.mapping == nil, let key = ConfigurationKey(rawValue: name) else {
+        throw .unknownKey(name, file: path)
+      }
+      guard key.isList || value.sequence == nil else { throw .several(name, file: path) }
+      let items = value.sequence.map(Array.init) ?? [value]
+      values[key] = try items.map { item throws(ConfigurationFault) in
+        guard let scalar = item.scalar else {
+          throw .unreadable(file: path, reason: "\(name) must be a list of plain values")
+        }
+        return scalar.string
+      }
+    }
+    return values
+  }
+
+  /// The value of a key that has exactly one. Other keys are not validated: a tool must be able to
+  /// stop a node whose file has a typo, or keys of a newer version.
+  package subscript(key: ConfigurationKey) -> String? {
+    guard let value = node(for: key) else { return nil }
+    let items = value.sequence.map(Array.init) ?? [value]
+    return items.count == 1 ? items[0].scalar?.string : nil
+  }
+
+  /// Whether the file has this section, nested or as dotted keys.
+  package func hasSection(_ name: String) -> Bool {
+    root.contains { $0.key.scalar?.string.prefix { $0 != "." } == name[...] }
+  }
+
+  func node(for key: ConfigurationKey) -> Yams.Node? {
+    entries.last { $0.key == key.rawValue }?.value
+  }
+}

@@ -1,0 +1,45 @@
+/// The keys of node.yaml. Each is also a flag (`--node-id`) and an environment variable
+/// (`QUOIN_NODE_ID`).
+package enum ConfigurationKey: String, CaseIterable, Sendable {
+  case nodeID = "node.id"
+  case nodeData = "node.data"
+  case nodeUser = "node.user"
+  case listenClient = "listen.client"
+  case listenPeer = "listen.peer"
+  case httpNames = "http.names"
+  case tlsClients = "tls.clients"
+  case tlsMembers = "tls.members"
+  case tlsCertificate = "tls.certificate"
+  case tlsKey = "tls.key"
+  case tlsUsers = "tls.users"
+  case tlsAsk = "tls.ask"
+  case vipAddress = "vip.address"
+  case vipMode = "vip.mode"
+  case vipInterface = "vip.interface"
+  case vipPort = "vip.port"
+  case vipGuard = "vip.guard"
+  case vipCommand = "vip.command"
+  case addressesNetworks = "addresses.networks"
+  case addressesPrograms = "addresses.programs"
+  case profile = "profile"
+  case readsLease = "reads.lease"
+  case historyKeep = "history.keep"
+  case memoryLimit = "memory.limit"
+  case backupTo = "backup.to"
+  case backupEvery = "backup.every"
+  case backupKeep = "backup.keep"
+  case backupCommand = "backup.command"
+  case logLevel = "log.level"
+  case auditFile = "audit.file"
+
+  package var flag: String { "--" + rawValue.map { $0 == "." ? "-" : String($0) }.joined() }
+
+  /// Whether it may have several values.
+  var isList: Bool {
+    [.vipAddress, .addressesNetworks, .httpNames, .historyKeep].contains(self)
+  }
+
+  package var variable: String {
+    "QUOIN_" + rawValue.uppercased().map { $0 == "." ? "_" : String($0) }.joined()
+  }
+}

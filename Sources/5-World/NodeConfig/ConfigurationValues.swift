@@ -1,0 +1,50 @@
+/// A node's configuration as text, merged from the file and the values that override it.
+package struct ConfigurationValues {
+  private let values: [ConfigurationKey: [String]]
+  /// The file that decides where the data directory is; nil if `node.data` is overridden.
+  package let fileLocatingData: String?
+
+  /// A flag overrides the environment, which overrides the file.
+  package init(_ flags: Flags, environment: [String: String]) throws(ConfigurationFault) {
+    var overrides: [ConfigurationKey: [String]] = [:]
+    for key in ConfigurationKey.allCases {
+      overrides[key] = flags.values[key] ?? environment[key.variable].map { [$0] }
+    }
+    try self.init(file: flags.file, overrides: overrides)
+  }
+
+  /// `settings` are keyed like `log.level`, and override the file.
+  package init(file: String?, settings: [String: String]) throws(ConfigurationFault) {
+    var overrides: [ConfigurationKey: [String]] = [:]
+    for (name, value) in settings.sorted(by: <) {
+      guard let key = ConfigurationKey(rawValue: name) else {
+        throw .unknownKey(name, file: "settings")
+      }
+      overrides[key] = [value]
+    }
+    try self.init(file: file, overrides: overrides)
+  }
+
+  private init(file: String?, overrides: [ConfigurationKey: [String]]) throws(ConfigurationFault) {
+    let stored = try file.map { path throws(ConfigurationFault) in
+      try ConfigurationFile(path: path).values()
+    }
+    values = overrides.merging(stored ?? [:]) { override, _ in override }
+    fileLocatingData = overrides[.nodeData] == nil ? file : nil
+  }
+
+  /// The value; the items of a list are joined by commas.
+  package subscript(key: ConfigurationKey) -> String? { values[key]?.joined(separator: ",") }
+
+  /// The items of a YAML list, of repeated flags or of comma-separated text; nil if not set.
+  package func list(_ key: ConfigurationKey) -> [String]? {
+    values[key]?.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
+      .map { String($0.filter { !$0.isWhitespace }) }
+  }
+
+  /// The value, which must be set and not empty.
+  package func required(_ key: ConfigurationKey) throws(ConfigurationFault) -> String {
+    guard let value = self[key], !value.isEmpty else { throw .missing(key) }
+    return value
+  }
+}

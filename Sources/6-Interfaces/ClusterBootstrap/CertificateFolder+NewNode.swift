@@ -1,0 +1,29 @@
+package import AdminSupport
+package import Certificates
+internal import FoundationEssentials
+internal import NetworkTypes
+package import NodeConfig
+
+extension Authority {
+  /// The CA of a new cluster.
+  package static func made() throws(CommandFailure) -> Authority {
+    do { return try Authority(at: Date()) } catch { throw CommandFailure("\(error)") }
+  }
+}
+
+extension CertificateFolder {
+  /// Issues a new node's certificate, so that it uses TLS from its first start.
+  /// - Parameter since: the log index of the current membership.
+  package func begin(
+    with authority: Authority, for node: NodeFile, since: UInt64
+  ) throws(CommandFailure) {
+    do {
+      try write(
+        authority, for: .node(node.id, since: since), hosts: [node.client.host, node.peer.host],
+        at: Date())
+      try want(.on)
+    } catch {
+      throw CommandFailure("\(path): \(error)")
+    }
+  }
+}

@@ -1,0 +1,224 @@
+package import AdminSupport
+package import Certificates
+internal import FoundationEssentials
+internal import Glibc
+internal import NetworkTypes
+package import NodeConfig
+package import PosixStorage
+internal import RaftTypes
+internal import SystemPackage
+package import WriteAheadLog
+
+/// Creates the data directories of a new cluster.
+///
+/// Every node's data is staged completely in its own directory before the first is activated
+/// (`EpochChange`). An interrupted creation restarts, or is finished if a node was activated. No
+/// directory is renamed, so each may be a mount point.
+///
+/// A cluster that lost its disks must never come back empty under the old addresses (pitfall 69),
+/// so any data in the directory is rejected, and nothing overrides that.
+package struct ClusterCreation {
+  /// Where a node's data is staged.
+  package typealias Staging = Subdirectory<PosixFileSystem>
+
+  let directory: String
+  package let nodes: [NodeFile]
+  /// The CA; nil for plaintext connections.
+  private let authority: Authority?
+  private let authentication: Authentication
+
+  /// Whether authentication is enabled by the first entries of the log, and with which password.
+  package enum Authentication {
+    case disabled
+    /// The password of root is generated and stored as a `RootPassword`.
+    case generatedPassword
+    /// The caller keeps the password of root.
+    case password(String)
+  }
+
+  package init(
+    directory: String, nodes: [NodeFile], authority: Authority? = nil,
+    authentication: Authentication = .disabled
+  ) {
+    self.directory = directory
+    self.nodes = nodes
+    self.authority = authority
+    self.authentication = authentication
+  }
+
+  /// What the directory contains.
+  package enum Contents: Equatable {
+    case free
+    /// These nodes have data, those have none.
+    case occupied(full: [String], empty: [String])
+    /// Files that kvctl did not make.
+    case foreign([String])
+  }
+
+  /// Creates the cluster. Throws, without changing anything, unless the directory is free.
+  package func run() throws(CommandFailure) {
+    let (cluster, members, genesis) = makeGenesis()
+    let password: String? =
+      switch authentication {
+      case .disabled: nil
+      case .generatedPassword: RootPassword.generate()
+      case .password(let given): given
+      }
+    let command = try password.map(RootPassword.enablingCommand)
+    try run(epoch: cluster.epoch) { (file, place) throws(CommandFailure) in
+      guard let member = members.first(where: { $0.id.number == file.id }) else {
+        preconditionFailure("ClusterCreation: node \(file.id) is no member")
+      }
+      let identity = DiskIdentity(
+        cluster: cluster, node: member.id, incarnation: member.incarnation)
+      do throws(LogFault) {
+        try WriteAheadLog.format(
+          place, identity, genesis: genesis, level: .newest, command: command)
+      } catch {
+        throw CommandFailure("cannot format \(directory)/n\(file.id): \(error)")
+      }
+    }
+    guard case .generatedPassword = authentication, let password else { return }
+    try RootPassword(in: directory).write(password)
+  }
+
+  /// The same, for directories that `format` fills.
+  package func run(
+    epoch: UInt64, _ format: (NodeFile, Staging) throws(CommandFailure) -> Void
+  ) throws(CommandFailure) {
+    try checkIsFree()
+    var locks: [DirectoryLock] = []
+    defer { withExtendedLifetime(locks) {} }
+    do {
+      for path in nodes.map(path) { locks.append(try Self.lock(path)) }
+      // Somebody may have created a cluster here meanwhile.
+      try checkIsFree()
+      for path in nodes.map(path) { try Self.clear(path) }
+      for node in nodes { try prepare(node, epoch, format) }
+    } catch {
+      // Free the disk space and the directory names again.
+      for path in nodes.map(path).prefix(locks.count) { try? Self.clear(path, withLock: true) }
+      try? DirectoryRemoval.removeDirectory(directory)
+      throw error
+    }
+    for path in nodes.map(path) { try Self.finish(path) }
+  }
+
+  private func path(_ node: NodeFile) -> String { "\(directory)/n\(node.id)" }
+
+  /// Throws if the directory contains data or unknown files.
+  package func checkIsFree() throws(CommandFailure) {
+    switch try Self.survey(directory) {
+    case .free: break
+    case .occupied(let full, let empty): throw rejection(full: full, empty: empty)
+    case .foreign(let names):
+      throw CommandFailure(
+        "\(directory) holds other files (\(names.joined(separator: ", "))): name an empty directory"
+      )
+    }
+  }
+
+  /// What `directory` contains now.
+  package static func survey(_ directory: String) throws(CommandFailure) -> Contents {
+    let paths = try LocalCluster.nodeDirectories(directory)
+    var full: [String] = []
+    var empty: [String] = []
+    for path in paths {
+      let isEmpty = try LocalCluster.names(in: path).allSatisfy(NodeDirectory.isNothing)
+      let name = FilePath(path).lastComponent?.string ?? path
+      if isEmpty { empty.append(name) } else { full.append(name) }
+    }
+    guard full.isEmpty else { return .occupied(full: full, empty: empty) }
+    let known = paths.compactMap { FilePath($0).lastComponent?.string }
+    let foreign = try LocalCluster.names(in: directory).filter {
+      !known.contains($0) && $0 != NodeDirectory.fileSystemsOwn
+    }
+    return foreign.isEmpty ? .free : .foreign(foreign.sorted())
+  }
+
+  private func rejection(full: [String], empty: [String]) -> CommandFailure {
+    let missing =
+      empty + nodes.map { "n\($0.id)" }.filter { !full.contains($0) && !empty.contains($0) }
+    let holders = full.joined(separator: ", ")
+    guard !missing.isEmpty else {
+      return CommandFailure(
+        "\(directory) holds a cluster already (\(holders)): start it with kvctl cluster up --data "
+          + "\(directory); nothing was changed")
+    }
+    return CommandFailure(
+      "\(directory): \(holders) hold data, \(missing.joined(separator: ", ")) none: creating a "
+        + "cluster here would forget what was acknowledged; restore the missing directories from "
+        + "a copy, or move \(directory) away to start anew; nothing was changed")
+  }
+
+  private static func lock(_ path: String) throws(CommandFailure) -> DirectoryLock {
+    do {
+      try PosixFileSystem(root: path).makeRoot()
+      return try DirectoryLock(directory: path)
+    } catch {
+      throw CommandFailure("cannot take \(path): \(error)")
+    }
+  }
+
+  /// Removes what an earlier creation prepared in a directory that holds nothing else.
+  private static func clear(_ path: String, withLock: Bool = false) throws(CommandFailure) {
+    try DirectoryRemoval.empty(path) { name in
+      NodeDirectory.isPreparation(name)
+        || withLock && ["lock", CertificateFolder.name].contains(name)
+    }
+    if withLock { try DirectoryRemoval.removeDirectory(path) }
+  }
+
+  private func prepare(
+    _ node: NodeFile, _ epoch: UInt64, _ format: (NodeFile, Staging) throws(CommandFailure) -> Void
+  ) throws(CommandFailure) {
+    let change = EpochChange(PosixFileSystem(root: path(node)), epoch: epoch)
+    let place: Staging
+    do throws(LogFault) {
+      place = try change.prepare()
+    } catch {
+      throw CommandFailure("cannot make \(path(node)): \(error)")
+    }
+    try authority.map { authority throws(CommandFailure) in
+      try CertificateFolder(in: path(node)).begin(with: authority, for: node, since: 0)
+    }
+    try format(node, place)
+    try Self.write(node.text, to: "\(path(node))/\(change.prepared)/\(NodeFile.name)")
+  }
+
+  private func makeGenesis() -> (ClusterID, [Member], Entry) {
+    var random = SystemRandomNumberGenerator()
+    let cluster = ClusterID(random.next(), epoch: 1)
+    let members = nodes.map { node in
+      Member(
+        id: NodeID(node.id), incarnation: DiskIncarnation(random.next()),
+        peerAddress: node.peer.description, clientAddress: node.client.description)
+    }
+    let genesis = Entry(
+      position: LogPosition(term: .zero, index: LogIndex(1)),
+      logTime: LogTime(milliseconds: Self.wallClock()),
+      payload: .genesis(cluster, Membership(voters: members)))
+    return (cluster, members, genesis)
+  }
+
+  private static func wallClock() -> UInt64 {
+    UInt64(max(0, Date().timeIntervalSince1970) * 1000)
+  }
+
+  /// Writes and syncs a configuration file.
+  package static func write(_ text: String, to path: String) throws(CommandFailure) {
+    do {
+      let file = try FileDescriptor.open(
+        FilePath(path), .writeOnly, options: [.create, .truncate, .closeOnExec],
+        permissions: [.ownerReadWrite, .groupRead, .otherRead])
+      try file.closeAfter {
+        let directory = FilePath(path).removingLastComponent().string
+        Ownership.follow(directory, descriptor: file.rawValue)
+        try file.writeAll(text.utf8)
+        guard fsync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
+      }
+    } catch {
+      throw CommandFailure("cannot write \(path): \(error)")
+    }
+  }
+}

@@ -1,0 +1,55 @@
+internal import AdminSupport
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Credentials
+internal import Glibc
+internal import SystemPackage
+
+/// The generated password of root, in a file beside the nodes' directories.
+package struct RootPassword {
+  static let name = "root-password"
+
+  private let file: String
+
+  package init(in directory: String) { file = "\(directory)/\(Self.name)" }
+
+  package var exists: Bool { access(file, F_OK) == 0 }
+
+  /// 120 random bits, without characters that look alike.
+  static func generate() -> String {
+    let letters = Array("abcdefghijkmnpqrstuvwxyz23456789")
+    return String((0..<24).map { _ in letters[Int.random(in: 0..<32)] })
+  }
+
+  /// The command that creates root and enables authentication.
+  static func enablingCommand(_ password: String) throws(CommandFailure) -> Bytes {
+    guard let record = PasswordRecord.make(Bytes(password.utf8)) else {
+      throw CommandFailure("cannot hash the password of root: that takes 16 MiB of memory")
+    }
+    let changes: [RightsChange] = [
+      .addUser("root", password: record), .grant(role: "root", to: "root"), .enable,
+    ]
+    return Command(.rights(changes)).encoded()[...]
+  }
+
+  func write(_ password: String) throws(CommandFailure) {
+    do {
+      let descriptor = try FileDescriptor.open(
+        file, .writeOnly, options: [.create, .exclusiveCreate, .closeOnExec],
+        permissions: .ownerReadWrite)
+      try descriptor.closeAfter {
+        try descriptor.writeAll("\(password)\n".utf8)
+        guard fsync(descriptor.rawValue) == 0 else { throw Errno(rawValue: errno) }
+      }
+    } catch {
+      throw CommandFailure(
+        "the cluster was made, but root's password is lost: cannot write \(file): \(error)")
+    }
+  }
+
+  /// Lines to print after the cluster is created or started.
+  package var hint: [String] {
+    guard exists else { return [] }
+    return ["users must sign in; the password of root is in \(file)", ""]
+  }
+}

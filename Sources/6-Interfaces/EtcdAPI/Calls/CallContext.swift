@@ -1,0 +1,80 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import ClientServices
+internal import RaftTypes
+
+/// A request's context, with what etcd's responses need beyond it.
+struct CallContext {
+  let server: EtcdServer
+  let request: RequestContext
+
+  var node: any EtcdPort { server.node }
+
+  func submit(
+    _ call: ClientRequest, minIndex: LogIndex? = nil, _ completion: @escaping (ClientReply) -> Void
+  ) {
+    request.submit(call, minIndex: minIndex, completion)
+  }
+
+  /// Applies a write.
+  func write(
+    _ operation: Command.Operation, byteLimit: Int = Limits.requestBytes,
+    _ completion: @escaping (Result<(CommandResult, Header), Status>) -> Void
+  ) {
+    let call: ClientRequest
+    do throws(ClientError) { call = try request.services.encode(operation) } catch {
+      return completion(.failure(Status(error)))
+    }
+    if case .write(let bytes) = call, bytes.count > byteLimit {
+      return completion(.failure(.tooLarge))
+    }
+    submit(call) { reply in
+      guard case .written(let result) = reply.body else {
+        return completion(.failure(reply.body.status))
+      }
+      let header = header(of: reply, at: result.revision)
+      switch result.outcome {
+      case .refused(let refusal): completion(.failure(Status(refusal)))
+      // A renewal changes nothing that could be read here, and is urgent.
+      case .renewed: completion(.success((result, header)))
+      case _: afterApplying { completion(.success((result, header))) }
+      }
+    }
+  }
+
+  /// As in etcd, a follower responds once it has applied the write too: clients go on with a watch
+  /// or a serializable read there. The write stands even if the follower cannot catch up.
+  func afterApplying(_ body: @escaping () -> Void) {
+    guard node.stamp.index < request.stamp.index else { return body() }
+    request.services.synchronize(timeout: request.timeout) { _ in
+      if !request.isEnded { body() }
+    }
+  }
+
+  /// - Parameter revision: nil: the node's.
+  func header(of reply: ClientReply, at revision: Revision? = nil) -> Header {
+    header(revision ?? reply.stamp.revision, max(reply.stamp.term, node.stamp.term))
+  }
+
+  /// The node's own.
+  var header: Header { header(node.stamp.revision, node.stamp.term) }
+
+  /// A response with this node's header and what `body` writes.
+  func response(at revision: Revision? = nil, _ body: (inout FieldWriter) -> Void = { _ in })
+    -> [UInt8]
+  {
+    var writer = FieldWriter()
+    writer.write(header(revision ?? node.stamp.revision, node.stamp.term))
+    body(&writer)
+    return writer.bytes
+  }
+
+  private func header(_ revision: Revision, _ term: Term) -> Header {
+    Header(cluster: server.cluster, member: node.stamp.node, revision: revision, term: term)
+  }
+}
+
+extension ClientReply.Body {
+  /// The status to report if this is not the response that was expected.
+  var status: Status { Status(failure) }
+}

@@ -1,0 +1,65 @@
+internal import BinaryCodec
+internal import ClientProtocol
+
+/// Whoever wants a lock, or to lead: `LockRequest` and `CampaignRequest` of etcd.
+struct CampaignRequest: RequestMessage {
+  var name: Bytes = []
+  var lease: Int64 = 0
+  var value: Bytes = []
+
+  mutating func take(_ field: FieldReader.Field) throws(Status) {
+    switch field.number {
+    case 1: name = try field.bytes()
+    case 2: lease = try field.int64()
+    case 3: value = try field.bytes()
+    case _: break
+    }
+  }
+}
+
+/// The credential that a client leads.
+struct LeaderKey: RequestMessage {
+  var name: Bytes = []
+  var key: Bytes = []
+  var revision: Int64 = 0
+  var lease: Int64 = 0
+
+  mutating func take(_ field: FieldReader.Field) throws(Status) {
+    switch field.number {
+    case 1: name = try field.bytes()
+    case 2: key = try field.bytes()
+    case 3: revision = try field.int64()
+    case 4: lease = try field.int64()
+    case _: break
+    }
+  }
+
+  func write(_ field: Int, to writer: inout FieldWriter) {
+    writer.write(field) {
+      $0.write(1, name)
+      $0.write(2, key)
+      $0.write(3, revision)
+      $0.write(4, lease)
+    }
+  }
+
+  var isUnchanged: Comparison {
+    Comparison(
+      range: .key(key), relation: .equal,
+      target: .createRevision(Revision(UInt64(bitPattern: revision))))
+  }
+}
+
+/// `ProclaimRequest` and `ResignRequest` of etcd.
+struct LeaderRequest: RequestMessage {
+  var leader: LeaderKey?
+  var value: Bytes = []
+
+  mutating func take(_ field: FieldReader.Field) throws(Status) {
+    switch field.number {
+    case 1: leader = try LeaderKey(try field.bytes())
+    case 2: value = try field.bytes()
+    case _: break
+    }
+  }
+}

@@ -1,0 +1,64 @@
+internal import BinaryCodec
+public import ClientProtocol
+internal import JSONText
+
+// Changes to authentication, users and roles are not resent after a lost response: a second copy
+// would fail, or undo a later change. The outcome is `unknown`; read the state before retrying.
+extension KeyValueClient {
+  /// Exchanges a password for a token, to use as `ClientCredentials.token`. The token expires after
+  /// twelve hours, or when the user's password or permissions change.
+  public func signIn(user: String, password: String) async throws(ClientError) -> String {
+    let request = HTTPRequest(post: "/v1/login") { json in
+      json.member("user", user)
+      json.member("password", password)
+    }
+    return try await read(request, ReplyReader.token).0
+  }
+
+  /// Whether authentication is enabled, and which user this client is.
+  public func authenticationStatus() async throws(ClientError) -> AuthenticationStatus {
+    try await authenticationDocument().0
+  }
+
+  /// Requires every later request to authenticate, including this client's.
+  ///
+  /// - Parameter rootPassword: creates the user `root` with this password. Ignored if `root`
+  ///   exists, and required if it does not.
+  public func enableAuthentication(rootPassword: String? = nil) async throws(ClientError) {
+    try await send(
+      HTTPRequest(post: "/v1/auth/enable") { json in
+        if let rootPassword { json.member("password", rootPassword) }
+      })
+  }
+
+  /// Allows every request without credentials. Users and roles are kept.
+  public func disableAuthentication() async throws(ClientError) {
+    try await send(HTTPRequest(.post, "/v1/auth/disable"))
+  }
+
+  /// `authenticationStatus`, and the document it was read from.
+  package func authenticationDocument() async throws(ClientError) -> (AuthenticationStatus, [UInt8])
+  {
+    try await read(HTTPRequest(.get, "/v1/auth"), ReplyReader.authenticationStatus)
+  }
+
+  /// Whether the node requires authentication and is ready to serve.
+  package func isClosedAndReady() async -> Bool {
+    do throws(ClientError) {
+      _ = try await authenticationStatus()
+      return false
+    } catch {
+      guard error.code == .unauthenticated else { return false }
+    }
+    var probe = HTTPRequest(.get, "/readyz")
+    probe.takesTimeout = false
+    return (try? await perform(probe, .read) { _ in }) != nil
+  }
+}
+
+/// Whether the cluster requires authentication.
+public struct AuthenticationStatus: Hashable, Sendable {
+  public let isEnabled: Bool
+  /// The authenticated caller; nil if there is none.
+  public let user: String?
+}

@@ -1,0 +1,63 @@
+public import ClientProtocol
+internal import JSONText
+
+extension KeyValueClient {
+  /// All users if the caller has the role `root`, otherwise only the caller.
+  public func users() async throws(ClientError) -> [UserAccount] { try await usersDocument().0 }
+
+  /// Creates a user. Throws `alreadyExists` if the name is taken.
+  ///
+  /// - Parameters:
+  ///   - name: printable ASCII without a colon.
+  ///   - password: nil for a user who authenticates only by client certificate.
+  public func addUser(
+    _ name: String, password: String?, roles: [String] = []
+  ) async throws(ClientError) {
+    try await send(
+      HTTPRequest(post: "/v1/users") { json in
+        json.member("name", name)
+        if let password { json.member("password", password) }
+        guard !roles.isEmpty else { return }
+        json.name("roles")
+        json.beginArray()
+        for role in roles { json.value(role) }
+        json.endArray()
+      })
+  }
+
+  /// Deletes a user, which ends the user's open watches.
+  public func removeUser(_ name: String) async throws(ClientError) {
+    try await send(HTTPRequest(.delete, Self.path(user: name)))
+  }
+
+  /// Changes a user's password, which invalidates the user's tokens.
+  public func setPassword(_ password: String, ofUser name: String) async throws(ClientError) {
+    try await send(
+      HTTPRequest(post: Self.path(user: name) + "/password") { $0.member("password", password) })
+  }
+
+  /// Gives a user a role.
+  public func grantRole(_ role: String, toUser name: String) async throws(ClientError) {
+    try await send(HTTPRequest(post: Self.path(user: name) + "/grant") { $0.member("role", role) })
+  }
+
+  /// Takes a role from a user.
+  public func revokeRole(_ role: String, fromUser name: String) async throws(ClientError) {
+    try await send(HTTPRequest(post: Self.path(user: name) + "/revoke") { $0.member("role", role) })
+  }
+
+  /// `users`, and the document it was read from.
+  package func usersDocument() async throws(ClientError) -> ([UserAccount], [UInt8]) {
+    try await read(HTTPRequest(.get, "/v1/users"), ReplyReader.users)
+  }
+
+  private static func path(user: String) -> String { RequestTarget("/v1/users", name: user).text }
+}
+
+/// A user of the cluster.
+public struct UserAccount: Hashable, Sendable {
+  public let name: String
+  /// False for a user who authenticates only by client certificate.
+  public let hasPassword: Bool
+  public let roles: [String]
+}

@@ -1,0 +1,59 @@
+package import AdminSupport
+internal import ClientProtocol
+package import KeyValueClient
+package import RaftTypes
+
+/// Adds a running node to a cluster.
+package struct Admission {
+  package let node: NodeID
+  package let aim: MemberAim
+  private let peer: String
+  private let client: String
+
+  /// `peer` and `client` are the node's addresses, as the other members reach them.
+  package init(node: NodeID, peer: String, client: String, aim: MemberAim) {
+    self.node = node
+    self.peer = peer
+    self.client = client
+    self.aim = aim
+  }
+
+  /// Adds the node that `identify` has found. It then catches up: see `MemberArrival`.
+  package func add(_ found: NodeAnswer, to cluster: KeyValueClient) async throws {
+    if let reason = Self.rejection(found, wanted: node, in: try await cluster.status().cluster) {
+      throw CommandFailure(reason)
+    }
+    try await cluster.addMember(found, peerAddress: peer, clientAddress: client, as: aim)
+  }
+
+  /// Requests the node's ID and disk from the node itself.
+  package func identify(
+    within timeout: Duration, connect: ClientFactory
+  ) async throws(CommandFailure) -> NodeAnswer {
+    guard let endpoint = Endpoint(client), Endpoint(peer) != nil else {
+      throw CommandFailure("--peer and --client must be host:port", status: .usage)
+    }
+    do throws(ClientError) {
+      return try await connect(endpoint, timeout).node()
+    } catch {
+      throw CommandFailure(
+        "no node answers at \(endpoint): start kvnode there first, on an empty directory, with "
+          + "node.id \(node.number); if it runs, its log says where it listens "
+          + "(\(error.message))", status: .unavailable)
+    }
+  }
+
+  /// Why the node that was found cannot become this member; nil when it can.
+  package static func rejection(_ found: NodeAnswer, wanted: NodeID, in cluster: ClusterID)
+    -> String?
+  {
+    guard found.id == wanted else {
+      return "node \(found.id.number) answers there, not \(wanted.number): check the address"
+    }
+    guard let own = found.cluster, own != cluster else { return nil }
+    return own.number == cluster.number
+      ? "node \(wanted.number) holds data of epoch \(own.epoch) of this cluster, from before a "
+        + "recovery: stop it, delete its data, start it again"
+      : "node \(wanted.number) holds data of another cluster (\(own)): nothing was changed"
+  }
+}

@@ -1,0 +1,78 @@
+internal import AdminSupport
+package import Certificates
+package import ClusterBootstrap
+internal import FoundationEssentials
+package import KeyValueClient
+internal import NodeConfig
+internal import PosixStorage
+
+/// What a join token is exchanged for: a node ID and the cluster's CA.
+package struct Enrollment {
+  let node: UInt64
+  let since: UInt64
+  let authority: Authority
+
+  private static let timeout: Duration = .seconds(5)
+
+  /// Makes the new node's directory, with its certificates.
+  func write(for file: NodeFile, in path: String) throws(CommandFailure) {
+    do { try PosixFileSystem(root: path).makeRoot() } catch {
+      throw CommandFailure("cannot make \(path): \(error)")
+    }
+    try CertificateFolder(in: path).begin(with: authority, for: file, since: since)
+  }
+
+  /// Verifies the certificate of the node that issued the token, and only then sends it the secret.
+  static func redeem(_ token: JoinToken) async throws -> Enrollment {
+    guard var issuer = Endpoint(token.place) else {
+      throw CommandFailure("the token names no address: paste it whole", status: .usage)
+    }
+    issuer.isSecure = true
+    let shown: [[UInt8]]
+    do { shown = try await ShownCertificates.ask(issuer, within: timeout) } catch {
+      guard case .notSent(let reason) = error else { throw error }
+      throw CommandFailure(
+        "\(reason). The node that made the token must run, and be reached from here",
+        status: .unavailable)
+    }
+    guard let authority = token.authority(among: shown) else {
+      throw CommandFailure(
+        "whoever answers at \(issuer) does not belong to the cluster of this token: somebody may "
+          + "be in between, or the token is an old one. It was not sent")
+    }
+    var configuration = ClientConfiguration(endpoints: [issuer], deadline: timeout)
+    configuration.encryption = ClientEncryption(authority: authority)
+    let given = try await KeyValueClient(configuration).join(secret: token.secretText)
+    return Enrollment(
+      node: given.node, since: given.since,
+      authority: try Authority(certificate: given.certificate, key: given.key))
+  }
+}
+
+extension Enrollment {
+  /// Creates the new node's directory, with its configuration and certificates. A directory from
+  /// an earlier attempt with the same CA is reused, because a token works only once.
+  ///
+  /// - Parameter host: this machine's address; nil for the one that leads to `issuer`.
+  package static func prepareNode(
+    in directory: String, with token: JoinToken, from issuer: Endpoint, host: String?,
+    ports: (client: UInt16, peer: UInt16)
+  ) async throws -> LocalCluster.Node {
+    for node in try LocalCluster(directory: directory).nodes
+    where try CertificateFolder(in: node.data).authority()?.fingerprint == token.fingerprint {
+      return node
+    }
+    let own = if let host { host } else { try await OwnAddress.toward(issuer) }
+    guard try LocalNode.all(in: directory).isEmpty else {
+      throw CommandFailure(
+        "\(directory) holds a node of another cluster: name another directory with --data; the "
+          + "token was not used")
+    }
+    let given = try await redeem(token)
+    let path = "\(directory)/n\(given.node)"
+    let file = NodeFile(given.node, on: own, clientPort: ports.client, peerPort: ports.peer)
+    try given.write(for: file, in: path)
+    try ClusterCreation.write(file.text, to: "\(path)/\(NodeFile.name)")
+    return try LocalCluster(directory: directory).node(given.node)
+  }
+}

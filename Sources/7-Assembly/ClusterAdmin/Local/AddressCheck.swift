@@ -1,0 +1,50 @@
+package import AdminSupport
+internal import ClusterBootstrap
+internal import KeyValueClient
+internal import NetworkTypes
+package import NodeConfig
+
+/// Checks that a local cluster's addresses are free. Another cluster that listens there would
+/// receive its writes.
+package enum AddressCheck {
+  /// Throws if an address of a cluster that is about to be created is in use.
+  package static func beforeCreation(_ files: [NodeFile], connect: ClientFactory)
+    async throws(CommandFailure)
+  {
+    let addresses = files.flatMap { [$0.client, $0.peer] } + virtualAddress(of: files)
+    try await checkAreFree(
+      addresses,
+      "stop it, or give the new cluster other addresses (--client-base, --peer-base, "
+        + "--vip); nothing was created", connect)
+  }
+
+  /// Throws when somebody listens at the address of a node that does not run; its members would
+  /// take that one for it.
+  static func beforeStart(_ cluster: LocalCluster, connect: ClientFactory)
+    async throws(CommandFailure)
+  {
+    var idle: [NodeFile] = []
+    for node in cluster.nodes where try node.process() == nil { idle.append(node.file) }
+    let isStopped = idle.count == cluster.nodes.count
+    let addresses =
+      idle.flatMap { [$0.client, $0.peer] } + (isStopped ? virtualAddress(of: idle) : [])
+    try await checkAreFree(
+      addresses, "stop it first: \(cluster.directory) belongs at that address; nothing was started",
+      connect)
+  }
+
+  private static func virtualAddress(of files: [NodeFile]) -> [HostPort] {
+    files.first?.virtualAddress.map { [$0] } ?? []
+  }
+
+  private static func checkAreFree(
+    _ addresses: [HostPort], _ advice: String, _ connect: ClientFactory
+  ) async throws(CommandFailure) {
+    for address in addresses {
+      guard let owner = await PortOwner.obstacle(at: Endpoint(address), connect: connect) else {
+        continue
+      }
+      throw CommandFailure("\(address) is taken by \(owner): \(advice)")
+    }
+  }
+}

@@ -1,0 +1,151 @@
+package import AdminSupport
+package import ChildProcesses
+internal import ClientProtocol
+package import ClusterBootstrap
+internal import Glibc
+internal import KeyValueClient
+internal import NodeConfig
+internal import RaftTypes
+
+/// Starts the kvnode processes of a local cluster, and waits until they serve. Another cluster that
+/// responds at their addresses does not count.
+package struct ClusterStart {
+  /// How long a cluster may take from its start to its first read: recovery of the log and an
+  /// election.
+  static let timeout: Duration = .seconds(60)
+
+  /// How long a node that answers may know no leader: every profile elects one in less.
+  private static let electionTimeout: Duration = .seconds(6)
+
+  private let cluster: LocalCluster
+  private let kvnode: String
+  private let connect: ClientFactory
+  private let monitor: any ProgressMonitor
+  /// The processes that were started here.
+  package private(set) var children: [(node: LocalCluster.Node, process: ChildProcess)] = []
+
+  /// - Parameter kvnode: the path of the binary.
+  package init(
+    _ cluster: LocalCluster, kvnode: String, connect: ClientFactory,
+    monitor: any ProgressMonitor
+  ) {
+    self.cluster = cluster
+    self.kvnode = kvnode
+    self.connect = connect
+    self.monitor = monitor
+  }
+
+  /// Starts those of `nodes` that are not running.
+  package mutating func launch(_ nodes: [LocalCluster.Node]) async throws(CommandFailure) {
+    try await AddressCheck.beforeStart(cluster, connect: connect)
+    for node in nodes where try node.process() == nil {
+      // --kvnode is a path, not a name to look up.
+      let program = kvnode.contains("/") ? kvnode : "./" + kvnode
+      let words = [program, "--config", node.configuration, "--node-data", node.data]
+      do throws(SpawnError) {
+        children.append((node, try ChildProcess(Invocation(words), as: .daemon, log: node.log)))
+      } catch {
+        throw CommandFailure(error.description)
+      }
+    }
+  }
+
+  /// Stops the processes that were started here.
+  package func undo() async {
+    for (_, process) in children { process.signal(SIGTERM) }
+    let end = ContinuousClock.now + ClusterShutdown.timeout
+    while children.contains(where: { $0.process.exitStatus() == nil }), ContinuousClock.now < end {
+      try? await Task.sleep(for: .milliseconds(20))
+    }
+    for (_, process) in children { process.signal(SIGKILL) }
+  }
+
+  /// Waits until the cluster has a leader and serves a linearizable read at its first endpoint.
+  package func waitUntilServing() async throws(CommandFailure) {
+    let entry = cluster.endpoints[0]
+    try await wait(for: "the cluster to serve at \(entry)", at: entry) { client in
+      guard let status = try? await client.status(), status.leader != nil else { return false }
+      let count = RangeQuery(range: .all, content: .countOnly)
+      return (try? await client.page(count)) != nil
+    }
+  }
+
+  /// Waits until `node`, which has an empty disk, responds.
+  package func waitUntilWaiting(_ node: LocalCluster.Node) async throws(CommandFailure) {
+    let endpoint = Endpoint(node.file.client)
+    try await wait(for: "node \(node.file.id) to answer at \(endpoint)", at: endpoint) { _ in true }
+  }
+
+  /// Waits until `node` follows or leads, or has found no leader for a while.
+  /// - Returns: whether there is a leader. There is none while too few nodes are running.
+  package func waitUntilJoined(_ node: LocalCluster.Node) async throws(CommandFailure) -> Bool {
+    let endpoint = Endpoint(node.file.client)
+    var hasLeader = false
+    var end: ContinuousClock.Instant?
+    try await wait(for: "node \(node.file.id) to join at \(endpoint)", at: endpoint) { client in
+      guard let status = try? await client.status() else { return false }
+      hasLeader =
+        status.leader != nil
+        && status.nodes.contains { $0.id == NodeID(node.file.id) && $0.reachable }
+      let lastLook = end ?? .now + Self.electionTimeout
+      end = lastLook
+      return hasLeader || status.leader == nil && .now > lastLook
+    }
+    return hasLeader
+  }
+
+  /// Until a node of this cluster answers at `endpoint` and `isReached` is true there.
+  private func wait(
+    for goal: String, at endpoint: Endpoint, _ isReached: (KeyValueClient) async -> Bool
+  ) async throws(CommandFailure) {
+    let client = connect(endpoint, .seconds(2))
+    let end = ContinuousClock.now + Self.timeout
+    var foreign: NodeAnswer?
+    while true {
+      for (node, process) in children {
+        guard let ending = process.exitStatus() else { continue }
+        throw CommandFailure(
+          "node \(node.file.id) ended with \(ending): \(lastLine(of: node.log)) (\(node.log))")
+      }
+      if let answer = try? await client.node() {
+        let isOurs = try isOurs(answer)
+        if isOurs, await isReached(client) { return }
+        foreign = isOurs ? nil : answer
+      }
+      // Authentication is enabled, and this process has no credentials.
+      if await client.isClosedAndReady() { return }
+      guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
+      guard ContinuousClock.now < end else { throw failure(goal, foreign) }
+      try? await Task.sleep(for: .milliseconds(50))
+    }
+  }
+
+  /// Whether the process that answered holds the directory of the node that it says to be.
+  private func isOurs(_ answer: NodeAnswer) throws(CommandFailure) -> Bool {
+    guard let node = cluster.nodes.first(where: { NodeID($0.file.id) == answer.id }),
+      let process = try node.process()
+    else { return false }
+    return UInt32(process.ownPid) == answer.pid
+  }
+
+  private func failure(_ goal: String, _ foreign: NodeAnswer?) -> CommandFailure {
+    let waited = "waited \(Figures.seconds(Self.timeout / .seconds(1))) for \(goal) in vain: "
+    guard let foreign else {
+      return CommandFailure(
+        waited + "see \(cluster.directory)/n*/kvnode.log", status: .unavailable)
+    }
+    let owner = foreign.cluster.map { " of cluster \($0)" } ?? ""
+    return CommandFailure(
+      waited
+        + "node \(foreign.id)\(owner), process \(foreign.pid), answers there, which does not "
+        + "run on \(cluster.directory)", status: .unavailable)
+  }
+
+  private func lastLine(of log: String) -> String {
+    guard let text = try? InputFile(log, monitor: monitor).readAll(limit: 64 << 20) else {
+      return "no output"
+    }
+    let line = text.split(separator: UInt8(ascii: "\n")).last.map { Array($0.suffix(500)) } ?? []
+    return String(decoding: line, as: UTF8.self)
+  }
+}

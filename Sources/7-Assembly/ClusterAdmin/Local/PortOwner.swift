@@ -1,0 +1,88 @@
+internal import Glibc
+internal import KeyValueClient
+internal import NIOCore
+internal import NetworkTypes
+internal import PosixStorage
+
+/// The process that listens at an address.
+package struct PortOwner: Equatable {
+  let pid: Int32
+  let program: String
+  /// The data directory that it has locked, if it is a kvnode.
+  let directory: String?
+
+  var description: String {
+    "process \(pid) (\(program))" + (directory.map { " on \($0)" } ?? "")
+  }
+
+  /// Nil when `endpoint` is free, or cannot be listened on for another reason, which kvnode tells.
+  ///
+  /// - Returns: who listens there, in words.
+  static func obstacle(at endpoint: Endpoint, connect: ClientFactory) async -> String? {
+    guard
+      let place = try? SocketAddress.makeAddressResolvingHost(
+        endpoint.host, port: Int(endpoint.port)), isTaken(place)
+    else { return nil }
+    let sockets = ListeningSocket.all().filter { socket in
+      place.ipAddress.flatMap { IPAddress($0) }.map { socket.serves($0, endpoint.port) } ?? false
+    }
+    if let owner = PortOwner(of: sockets.map(\.inode)) { return owner.description }
+    // In another container, or another user's.
+    let client = connect(endpoint, .milliseconds(500))
+    guard let node = try? await client.node() else { return "another program" }
+    let cluster = node.cluster.map { "cluster \($0)" } ?? "no cluster yet"
+    return "node \(node.id) of \(cluster), which knows itself as process \(node.pid)"
+  }
+
+  /// Whether bind(2) says so, with the options that kvnode has.
+  private static func isTaken(_ place: SocketAddress) -> Bool {
+    let family = place.protocol == .inet6 ? AF_INET6 : AF_INET
+    let descriptor = socket(family, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    guard descriptor >= 0 else { return false }
+    defer { close(descriptor) }
+    var yes: Int32 = 1
+    setsockopt(
+      descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout.size(ofValue: yes)))
+    return place.withSockAddr { address, length in
+      bind(descriptor, address, socklen_t(length)) != 0 && errno == EADDRINUSE
+    }
+  }
+
+  /// The data directory of the kvnode that has one of these sockets open; nil when none can be
+  /// seen.
+  package static func kvnode(of inodes: [UInt64]) -> String? {
+    PortOwner(of: inodes, program: "kvnode")?.directory
+  }
+
+  /// The process that has one of these sockets open; nil when none can be seen.
+  /// - Parameter program: looks at processes of that name alone, which is quicker.
+  private init?(of inodes: [UInt64], program only: String? = nil) {
+    let wanted = Set(inodes.map { "socket:[\($0)]" })
+    for pid in Self.names(in: "/proc").compactMap({ Int32($0) }) {
+      if let only, ProcessFile.lines("/proc/\(pid)/comm").first.map(String.init) != only {
+        continue
+      }
+      // Listeners and the lock are opened first; a busy node has thousands more.
+      let files = Self.names(in: "/proc/\(pid)/fd").compactMap { Int($0) }.sorted().lazy.compactMap
+      {
+        Self.link("/proc/\(pid)/fd/\($0)")
+      }
+      guard files.contains(where: wanted.contains) else { continue }
+      self.pid = pid
+      program = ProcessFile.lines("/proc/\(pid)/comm").first.map(String.init) ?? "?"
+      directory = files.first { $0.hasSuffix("/lock") }.map { String($0.dropLast(5)) }
+      return
+    }
+    return nil
+  }
+
+  private static func names(in directory: String) -> [String] {
+    (try? PosixFileSystem(root: directory, access: .readOnly).list("")) ?? []
+  }
+
+  private static func link(_ path: String) -> String? {
+    var buffer = [UInt8](repeating: 0, count: Int(PATH_MAX))
+    let length = readlink(path, &buffer, buffer.count)
+    return length > 0 ? String(decoding: buffer[..<length], as: UTF8.self) : nil
+  }
+}

@@ -1,0 +1,75 @@
+package import AdminSupport
+package import Certificates
+internal import ClusterBootstrap
+internal import FoundationEssentials
+internal import KeyValueClient
+
+/// Enables TLS on the running nodes of this machine, which pick the change up from their
+/// directories.
+package struct TLSRollout {
+  /// How long nodes may take to apply a change; they check every two seconds.
+  private static let timeout: Duration = .seconds(30)
+
+  private let nodes: [LocalNode]
+  private let monitor: any ProgressMonitor
+
+  package init(_ nodes: [LocalNode], monitor: any ProgressMonitor) {
+    self.nodes = nodes
+    self.monitor = monitor
+  }
+
+  /// Issues certificates, and waits until the nodes accept both TLS and plaintext.
+  /// - Parameter token: fetches the CA from another machine; without it, a new CA is made.
+  package func begin(token: String?) async throws {
+    try await issueCertificates(token: token)
+    for node in nodes where try node.folder.wanted() == .off { try node.folder.want(.both) }
+    try await wait { $0.modes.clients != .off && $0.modes.members != .off }
+  }
+
+  /// Waits until TLS has replaced every plaintext connection between members.
+  package func waitForPeerConnections() async throws { try await wait { $0.plain == 0 } }
+
+  /// Sets the final modes, and waits until the nodes apply them.
+  package func finish(with modes: EncryptionModes) async throws {
+    for node in nodes { try node.folder.want(modes) }
+    try await wait { $0.modes == modes }
+  }
+
+  private func issueCertificates(token: String?) async throws {
+    let missing = nodes.filter { !$0.folder.isMade }
+    guard !missing.isEmpty else { return }
+    let authority: Authority
+    if let known = try nodes.first(where: { $0.folder.isMade })?.folder.authority() {
+      authority = known
+    } else if let token {
+      guard let token = JoinToken(token) else {
+        throw CommandFailure("this is no token: paste the whole line", status: .usage)
+      }
+      authority = try await Enrollment.redeem(token).authority
+    } else {
+      authority = try .made()
+    }
+    for node in missing {
+      // The node adds its other addresses itself.
+      try node.folder.write(
+        authority, for: .node(node.id, since: 0), hosts: node.client.map { [$0.host] } ?? [],
+        at: Date())
+    }
+  }
+
+  private func wait(
+    until isReached: ((modes: EncryptionModes, plain: Int)) -> Bool
+  ) async throws {
+    let end = ContinuousClock.now + Self.timeout
+    for node in nodes where try NodeProcess.running(on: node.data) != nil {
+      while try !isReached(node.folder.applied()) {
+        guard ContinuousClock.now < end, !monitor.isInterrupted else {
+          throw CommandFailure(
+            "node \(node.id) does not follow: its log says why, or its configuration has "
+              + "tls.clients or tls.members; the command may be repeated")
+        }
+        try? await Task.sleep(for: .milliseconds(100))
+      }
+    }
+  }
+}

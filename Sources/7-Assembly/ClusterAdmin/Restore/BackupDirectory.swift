@@ -1,0 +1,101 @@
+package import AdminSupport
+package import Backups
+internal import Glibc
+package import PosixStorage
+package import RaftTypes
+
+/// Point-in-time recovery: builds the state of one second from a backup directory.
+package struct BackupDirectory {
+  /// A store and its position in the log.
+  package typealias State = BackupReader<PosixFileSystem>.State
+  private typealias Reader = BackupReader<PosixFileSystem>
+
+  private let directory: String
+  private let at: LogTime?
+  private let monitor: any ProgressMonitor
+
+  /// - Parameter at: nil for the newest state.
+  package init(_ directory: String, at: LogTime?, monitor: any ProgressMonitor) {
+    self.directory = directory
+    self.at = at
+    self.monitor = monitor
+  }
+
+  /// The requested state; throws if the backups do not reach its time.
+  /// - Parameter overwritesKeys: the state replaces live keys, so its last second must be complete.
+  package func state(overwritesKeys: Bool) async throws -> State {
+    let state = try await read()
+    guard let known = state.completeUntil else { return state }
+    let missing = state.missingUntil.map { "the files from then to \($0.utc) are missing" }
+    let epoch = state.hasLaterEpoch ? " of epoch \(state.descriptor.cluster.epoch)" : ""
+    let end = "the backups\(epoch) end at \(known.utc)"
+    guard let at else {
+      guard let missing else { return state }
+      throw CommandFailure(
+        "\(end): \(missing). Add them, or accept the loss with --at '\(known.utc)' (with "
+          + "--prefix, an earlier time); nothing was changed")
+    }
+    // Their last second is known in part: enough to look at, not enough to overwrite keys with.
+    guard !overwritesKeys, at.second == known.second else {
+      let cause = missing ?? "nothing in \(directory) shows that they ran after that"
+      let newest = missing == nil ? ", or leave out --at for the newest state" : ""
+      throw CommandFailure("\(end): \(cause). Choose an earlier time\(newest); nothing was changed")
+    }
+    monitor.warn("\(end): later writes are not in them")
+    return state
+  }
+
+  private func read() async throws -> Reader.State {
+    guard FileKind.of(directory) == .directory else {
+      throw CommandFailure(
+        "\(directory) is no directory; a single snapshot is for kvctl snapshot restore",
+        status: .usage)
+    }
+    let reader = try await open()
+    do throws(Reader.Fault) {
+      return try reader.state(at: at) { name in
+        let store = try? SnapshotSource("\(directory)/\(name)", monitor: monitor).load()
+        if store == nil { monitor.warn("\(name) is damaged, and is passed over") }
+        return store
+      }
+    } catch {
+      throw CommandFailure(sentence(error))
+    }
+  }
+
+  /// Lists the directory. A node that runs has not written its last seconds yet; if those are
+  /// requested, waits for its next heartbeat.
+  private func open() async throws -> Reader {
+    let files = PosixFileSystem(root: directory, access: .readOnly)
+    var reader = try Reader(files)
+    guard let at else { return reader }
+    let deadline = min(time_t(clamping: at.second), time(nil)) + Backups.Limits.logSeconds + 3
+    var isWaiting = false
+    while reader.lastHeartbeat?.second ?? 0 <= at.second, time(nil) < deadline {
+      if !isWaiting { monitor.warn("waiting for the node to back up \(at.utc)") }
+      isWaiting = true
+      try await Task.sleep(for: .milliseconds(500))
+      reader = try Reader(files)
+    }
+    return reader
+  }
+
+  private func sentence(_ error: Reader.Fault) -> String {
+    switch error {
+    case .empty: "\(directory) has no snapshot that can be read: name the directory of backup.to"
+    case .severalClusters:
+      "\(directory) has backups of several clusters, as the second part of each name says: move "
+        + "those of one to a directory of their own"
+    case .tooEarly(let oldest): "the backups begin at \(oldest.utc): choose a later time"
+    case .gap(let after, let until):
+      "the backups have a gap from \(after.utc) \(until.map { "to \($0.utc)" } ?? "on"): choose "
+        + "another time with --at, or add another node's files"
+    case .damaged(let name):
+      "\(name) is damaged, or of a newer version: take another copy of it, or choose another time"
+    }
+  }
+}
+
+extension LogTime {
+  fileprivate var second: UInt64 { milliseconds / 1000 }
+}

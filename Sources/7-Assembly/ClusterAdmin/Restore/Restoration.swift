@@ -1,0 +1,91 @@
+package import AdminSupport
+internal import ClusterBootstrap
+package import KeyValueClient
+package import KeyValueStore
+internal import NodeConfig
+internal import PosixStorage
+internal import RaftTypes
+internal import WriteAheadLog
+
+/// Writes data directories whose state is a snapshot.
+package struct Restoration {
+  private let source: SnapshotSource
+  private let plan: RestorePlan
+  /// What the nodes begin with.
+  package let state: Store
+  private let descriptor: SnapshotDescriptor
+
+  /// Reads the snapshot, and checks it.
+  package init(_ source: SnapshotSource, _ plan: RestorePlan, _ id: RestoreID)
+    throws(CommandFailure)
+  {
+    self.source = source
+    self.plan = plan
+    var state: Store
+    do throws(LogFault) {
+      state = try source.load()
+    } catch {
+      throw SnapshotSource.failure(error, source.path)
+    }
+    state.resume(at: id.second)
+    self.state = state
+    descriptor = plan.descriptor(of: state.stateHash)
+  }
+
+  /// Makes `directory` the one of `node`. Throws, having changed nothing, when it holds anything.
+  package func make(_ directory: String, node: UInt64) throws(CommandFailure) {
+    guard plan.disk(of: node) != nil else {
+      throw CommandFailure("--node \(node) is not among --members", status: .usage)
+    }
+    let files = PosixFileSystem(root: directory)
+    let lock: DirectoryLock
+    do {
+      try files.makeRoot()
+      lock = try DirectoryLock(directory: directory)
+    } catch {
+      throw CommandFailure("cannot take \(directory): \(error); nothing was changed")
+    }
+    defer { withExtendedLifetime(lock) {} }
+    try format(files, directory, node)
+  }
+
+  /// Makes DIR/n<id> for every member, and their configurations, all or none.
+  package func makeAll(
+    in directory: String, _ list: MemberList, virtualAddress: Endpoint?
+  ) throws(CommandFailure) {
+    let absolute = try Paths.absolute(directory)
+    let nodes = list.members.map { member in
+      NodeFile(
+        id: member.id, client: member.client.hostPort, peer: member.peer.hostPort,
+        virtualAddress: virtualAddress?.hostPort)
+    }
+    try ClusterCreation.finishInterrupted(absolute)
+    try ClusterCreation(directory: absolute, nodes: nodes).run(
+      epoch: plan.descriptor.cluster.epoch
+    ) { (file, place) throws(CommandFailure) in
+      try format(place, "\(absolute)/n\(file.id)", file.id)
+    }
+  }
+
+  private func format(
+    _ files: some FileSystem, _ directory: String, _ node: UInt64
+  ) throws(CommandFailure) {
+    guard let identity = plan.disk(of: node) else {
+      preconditionFailure("Restoration: node \(node) is not among the members")
+    }
+    do throws(LogFault) {
+      try WriteAheadLog.format(files, identity, from: descriptor) { writer throws(LogFault) in
+        for chunk in SnapshotEncoder(state.view()) { try writer.append(chunk[...]) }
+      }
+    } catch {
+      switch error {
+      case .alreadyFormatted(let found):
+        throw CommandFailure(
+          "\(directory) is not empty (\(found.joined(separator: ", "))): a snapshot is restored "
+            + "into a new directory; nothing was changed")
+      case .damaged, .poisoned, .diskFull, .unsupportedVersion, .foreign, .file:
+        throw CommandFailure("cannot make \(directory): \(error); repeat the command")
+      }
+    }
+  }
+}

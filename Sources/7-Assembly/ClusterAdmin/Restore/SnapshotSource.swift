@@ -1,0 +1,104 @@
+package import AdminSupport
+internal import Backups
+internal import BinaryCodec
+package import KeyValueStore
+internal import PosixStorage
+package import RaftTypes
+internal import Replica
+internal import SystemPackage
+package import WriteAheadLog
+
+/// A snapshot file anywhere on this machine, in the format of a node's own.
+package struct SnapshotSource {
+  let path: String
+  let files: PosixFileSystem
+  /// The file's name in `files`.
+  let name: String
+  package let descriptor: SnapshotDescriptor
+  /// Bytes of the file.
+  package let size: Int
+  private let monitor: any ProgressMonitor
+
+  /// Opens it and reads its header. What cannot be opened, or is no snapshot, ends with the status
+  /// of wrong usage; a snapshot whose header is damaged with that of a failure.
+  package init(_ path: String, monitor: any ProgressMonitor = SilentMonitor())
+    throws(CommandFailure)
+  {
+    self.monitor = monitor
+    let absolute = FilePath(try Paths.absolute(path))
+    self.path = path
+    guard FileKind.of(absolute.string) != .directory else {
+      throw CommandFailure("\(path) is a directory: name a snapshot in it", status: .usage)
+    }
+    let kind = FileKind.of(absolute.string)
+    guard kind != .stream, kind != .nothing || path != "-" else {
+      throw CommandFailure(
+        "\(path) is not a regular file: write the snapshot to one first", status: .usage)
+    }
+    name = absolute.lastComponent?.string ?? ""
+    // The other files of a backup directory have a snapshot's frame.
+    if let kind = BackupFile(name: name)?.kind, kind != .snapshot {
+      throw CommandFailure(
+        "\(path) is a backup's \(kind.rawValue) file, not a snapshot: check its directory with "
+          + "kvctl restore", status: .usage)
+    }
+    files = PosixFileSystem(
+      root: absolute.removingLastComponent().string, access: .readOnly)
+    do throws(LogFault) {
+      let reader = try SnapshotReader(files, path: name)
+      descriptor = reader.descriptor
+      size = reader.size
+    } catch {
+      throw Self.failure(error, path)
+    }
+  }
+
+  /// Checks every byte, those too that only stand in for others.
+  package func check() throws(LogFault) { try SnapshotReader(files, path: name).verify() }
+
+  /// Reads the state, checks it and every byte of it.
+  package func load() throws(LogFault) -> Store {
+    defer { monitor.clear() }
+    var reader = try SnapshotReader(files, path: name)
+    var decoder = SnapshotDecoder()
+    var read: UInt64 = 0
+    while let chunk = try reader.next() {
+      do throws(SnapshotFault) {
+        try decoder.consume(chunk[...])
+      } catch {
+        throw damaged(SnapshotLoading.Fault.content(error).sentence)
+      }
+      read += UInt64(chunk.count)
+      monitor.update(share: nil, "read \(Figures.bytes(read)) of state")
+    }
+    do throws(SnapshotFault) {
+      return try decoder.finish(stateHash: descriptor.stateHash)
+    } catch {
+      throw damaged(SnapshotLoading.Fault.content(error).sentence)
+    }
+  }
+
+  private func damaged(_ finding: String) -> LogFault {
+    .damaged(
+      Damage(path: name, offset: 0, finding: finding, remedy: "take another copy of the snapshot"))
+  }
+
+  /// What went wrong with the file at `path`, for people.
+  package static func failure(_ fault: LogFault, _ path: String) -> CommandFailure {
+    switch fault {
+    case .damaged(let damage) where damage.finding == "no snapshot begins here":
+      CommandFailure("\(path) is no snapshot file", status: .usage)
+    case .damaged(let damage):
+      CommandFailure(
+        "\(path) is damaged at byte \(damage.offset): \(damage.finding); take another copy of it, "
+          + "or save a new one")
+    case .unsupportedVersion(_, let found, let supported):
+      CommandFailure(
+        "\(path) has format version \(found), this program knows \(supported): run the version "
+          + "that wrote it", status: .usage)
+    case .file(.notFound): CommandFailure("\(path) does not exist", status: .usage)
+    case .file, .poisoned, .diskFull, .foreign, .alreadyFormatted:
+      CommandFailure("\(path): \(fault)", status: .usage)
+    }
+  }
+}

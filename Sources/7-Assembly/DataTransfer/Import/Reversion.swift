@@ -1,0 +1,95 @@
+package import AdminSupport
+package import BinaryCodec
+package import ClientProtocol
+package import KeyValueClient
+internal import RaftTypes
+
+/// Compares old and current keys in order, and undoes each difference.
+package struct Reversion {
+  private let client: KeyValueClient
+  private let isDryRun: Bool
+  private var restored = 0
+  private var deleted = 0
+  private var leased = 0
+  /// Keys beyond `SizeLimits`, which release 0.2.0 let etcd's lock and election calls create.
+  private var skipped = 0
+  private var batch = WriteBatch()
+  private let escaping: ByteEscaping
+  private let monitor: any ProgressMonitor
+
+  /// - Parameter isDryRun: writes nothing, and passes the changes to `preview` instead.
+  package init(
+    _ client: KeyValueClient, isDryRun: Bool, escaping: ByteEscaping, monitor: any ProgressMonitor
+  ) {
+    self.client = client
+    self.isDryRun = isDryRun
+    self.escaping = escaping
+    self.monitor = monitor
+  }
+
+  /// Reverts the keys in `range`.
+  /// - Parameters:
+  ///   - before: returns the old keys in order, then nil.
+  ///   - preview: gets each change of a dry run: the key, and whether it would be deleted.
+  package mutating func run(
+    _ range: KeyRange, to before: () async throws -> KeyValue?,
+    preview: (_ key: Bytes, _ isDeletion: Bool) throws -> Void
+  ) async throws {
+    var now = client.range(RangeQuery(range: range)).makeAsyncIterator()
+    var (old, new) = (try await before(), try await now.next())
+    while let key = [old?.key, new?.key].compactMap(\.self).min(by: {
+      $0.lexicographicallyPrecedes($1)
+    }) {
+      let was = old?.key == key ? old : nil
+      let item = new?.key == key ? new : nil
+      if was != nil { old = try await before() }
+      if item != nil { new = try await now.next() }
+      guard was?.value != item?.value else { continue }
+      // A lock of then would be held for ever, and one of now be taken from its holder.
+      guard was?.lease == nil, item?.lease == nil else {
+        leased += 1
+        continue
+      }
+      try await undo(key, item, was, preview)
+    }
+    try await write()
+    guard skipped > 0, !isDryRun else { return }
+    throw CommandFailure(
+      "\(summary), but skipped \(Figures.counted(skipped, "key")) beyond the size limits")
+  }
+
+  /// What was done.
+  package var summary: String {
+    "put back \(Figures.counted(restored, "key")) and deleted \(Figures.grouped(deleted))"
+      + (leased > 0 ? " (left out: \(Figures.counted(leased, "key")) with a lease)" : "")
+  }
+
+  private mutating func undo(
+    _ key: Bytes, _ item: KeyValue?, _ was: KeyValue?, _ preview: (Bytes, Bool) throws -> Void
+  ) async throws {
+    let next = WriteBatch.Write(
+      key: key, value: was?.value, expected: item?.modRevision ?? Revision(0))
+    if let rejection = next.rejection(escaping) {
+      skipped += 1
+      return monitor.warn("skipped \(rejection)")
+    }
+    guard !isDryRun else { return try preview(key, was == nil) }
+    if !batch.hasRoom(for: next) { try await write() }
+    batch.append(next)
+  }
+
+  private mutating func write() async throws {
+    guard !batch.isEmpty else { return }
+    let transaction = batch.transaction
+    // Done twice it would fail: the keys have changed then.
+    guard try await client.transact(transaction).result.succeeded else {
+      throw CommandFailure(
+        "somebody writes to these keys meanwhile: \(restored + deleted) are reverted; repeat this "
+          + "for the others", status: .negative)
+    }
+    for step in transaction.success {
+      if case .put = step { restored += 1 } else { deleted += 1 }
+    }
+    batch = WriteBatch()
+  }
+}

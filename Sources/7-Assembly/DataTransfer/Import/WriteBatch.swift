@@ -1,0 +1,57 @@
+internal import BinaryCodec
+internal import ClientProtocol
+
+/// Collects puts and deletions of single keys into a transaction that a node accepts: bounded by
+/// operations and by bytes, and with each key once.
+struct WriteBatch {
+  /// One write.
+  struct Write {
+    let key: Bytes
+    /// Nil: the key is deleted.
+    let value: Bytes?
+    var lease: LeaseID?
+    /// The revision that the key must still have, 0 if it must not exist; nil: any.
+    var expected: Revision?
+
+    fileprivate var operations: Int { expected == nil ? 1 : 2 }
+    fileprivate var bytes: Int { operations * key.count + (value?.count ?? 0) }
+
+    /// Why no cluster accepts it, with the key; nil: it is within `SizeLimits`.
+    func rejection(_ escaping: ByteEscaping) -> String? {
+      do throws(ClientError) {
+        try SizeLimits.check(key: key, value: value ?? [])
+        return nil
+      } catch {
+        let name = escaping.string(key.prefix(Limits.shownKeyBytes))
+        return "'\(name)\(key.count > Limits.shownKeyBytes ? "…" : "")': \(error.message)"
+      }
+    }
+  }
+
+  private(set) var transaction = Transaction(compare: [], success: [], failure: [])
+  private var keys: Set<Bytes> = []
+  private var bytes = 0
+
+  var isEmpty: Bool { keys.isEmpty }
+
+  /// An empty batch has room for any write.
+  func hasRoom(for write: Write) -> Bool {
+    let operations = transaction.compare.count + transaction.success.count + write.operations
+    return isEmpty
+      || operations <= SizeLimits.transactionOperations && bytes + write.bytes <= Limits.batchBytes
+        && !keys.contains(write.key)
+  }
+
+  mutating func append(_ write: Write) {
+    keys.insert(write.key)
+    bytes += write.bytes
+    if let expected = write.expected {
+      transaction.compare.append(
+        Comparison(range: .key(write.key), relation: .equal, target: .modRevision(expected)))
+    }
+    guard let value = write.value else {
+      return transaction.success.append(.delete(Delete(range: .key(write.key))))
+    }
+    transaction.success.append(.put(Put(key: write.key, value: value, lease: write.lease)))
+  }
+}

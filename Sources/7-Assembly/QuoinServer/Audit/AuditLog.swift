@@ -1,0 +1,105 @@
+import BinaryCodec
+internal import ClientServices
+import Foundation
+import Glibc
+import JSONText
+import Logging
+import NIOPosix
+internal import Synchronization
+
+/// The audit log of this node: a line of JSON for each event, in a file that rotates. A thread of its
+/// own writes it, so a failing disk stops nothing else.
+final class AuditLog: AuditSink, Sendable {
+  /// The file and four before it are kept.
+  private static let bytesOfFile = 64 << 20
+  private static let files = 5
+  /// Some 300,000 ordinary lines.
+  private static let backlogBytes = 32 << 20
+
+  private let path: String
+  private let pool = NIOThreadPool(numberOfThreads: 1)
+  private let log: Logger
+  /// Bytes that wait for the disk, and events that were dropped because too many did.
+  private let backlog = Mutex((bytes: 0, dropped: 0))
+
+  init(_ path: String, log: Logger) {
+    self.path = path
+    self.log = log
+    pool.start()
+  }
+
+  /// Throws unless the file can be written. A full disk does not keep a node from starting.
+  static func check(_ path: String) throws(StartFault) {
+    let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC | O_NONBLOCK, 0o600)
+    let code = errno
+    if file >= 0 { close(file) }
+    // ENXIO: a FIFO whose reader has not started yet.
+    guard file < 0, ![ENOSPC, EDQUOT, ENXIO].contains(code) else { return }
+    throw .unusable(
+      "audit.file",
+      reason: "cannot open \(path): \(String(cString: strerror(code))); its directory must exist, "
+        + "and be writable for the node's user")
+  }
+
+  func stop() { pool.shutdownGracefully { _ in } }
+
+  func record(_ event: AuditEvent) {
+    var lines = Self.line(of: event)
+    let dropped = backlog.withLock { [count = lines.count] backlog -> Int? in
+      guard backlog.bytes < Self.backlogBytes else {
+        backlog.dropped += 1
+        return nil
+      }
+      defer { backlog = (backlog.bytes + count, 0) }
+      return backlog.dropped
+    }
+    guard let dropped else { return }
+    let count = lines.count
+    if dropped > 0 {
+      let action = "\(dropped) events were not logged, because the disk was too slow"
+      log.error("audit.file: \(action)")
+      lines = Self.line(of: AuditEvent(user: nil, action: action, outcome: "dropped")) + lines
+    }
+    pool.submit { [self, lines] _ in
+      write(lines)
+      backlog.withLock { $0.bytes -= count }
+    }
+  }
+
+  private static func line(of event: AuditEvent) -> [UInt8] {
+    var json = JSONWriter()
+    json.beginObject()
+    json.member("time_ms", UInt64(max(0, Date().timeIntervalSince1970) * 1000))
+    json.name("user")
+    if let user = event.user { json.value(user) } else { json.null() }
+    json.member("asks", event.action)
+    if !event.keys.isEmpty {
+      json.name("keys")
+      json.beginArray()
+      for key in event.keys { json.value(String(decoding: key, as: UTF8.self)) }
+      json.endArray()
+    }
+    json.member("outcome", event.outcome)
+    json.endObject()
+    return json.bytes + [UInt8(ascii: "\n")]
+  }
+
+  private func write(_ line: [UInt8]) {
+    let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC, 0o600)
+    guard file >= 0 else {
+      return log.error("cannot open \(path): \(String(cString: strerror(errno)))")
+    }
+    defer { close(file) }
+    if Glibc.write(file, line, line.count) != line.count {
+      log.error("cannot write \(path): \(String(cString: strerror(errno)))")
+    }
+    if lseek(file, 0, SEEK_END) >= Self.bytesOfFile { rotate() }
+  }
+
+  private func rotate() {
+    for number in (1..<Self.files - 1).reversed() {
+      rename("\(path).\(number)", "\(path).\(number + 1)")
+    }
+    rename(path, path + ".1")
+  }
+}

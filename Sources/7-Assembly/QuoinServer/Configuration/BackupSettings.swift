@@ -1,0 +1,36 @@
+import Determinism
+import NodeConfig
+import Replica
+
+/// Where this node keeps backups, and how many.
+struct BackupSettings: Hashable, Sendable {
+  let directory: String
+  /// Seconds from one snapshot to the next.
+  let every: UInt64
+  let keep: Int
+  /// The program that copies the directory elsewhere; nil: none.
+  let command: String?
+
+  /// Nil: this node makes none.
+  static func read(_ values: ConfigurationValues) throws(ConfigurationFault) -> BackupSettings? {
+    let keys: [ConfigurationKey] = [.backupTo, .backupEvery, .backupKeep, .backupCommand]
+    guard keys.contains(where: { values[$0] != nil }) else { return nil }
+    let directory = try values.required(.backupTo)
+    guard directory.hasPrefix("/") else {
+      throw .unusable(.backupTo, directory, "a path from the root, as /var/backups/quoin")
+    }
+    let (every, keep) = (values[.backupEvery] ?? "24h", values[.backupKeep] ?? "7")
+    guard let span = HistoryLimit.age(every) else {
+      throw .unusable(.backupEvery, every, "a time such as 30m, 6h or 1d")
+    }
+    guard let count = Int(keep), count > 0 else {
+      throw .unusable(.backupKeep, keep, "a number of snapshots, 1 or more")
+    }
+    let command = values[.backupCommand]
+    if let command, !command.hasPrefix("/") {
+      throw .unusable(.backupCommand, command, "the absolute path of a program")
+    }
+    return BackupSettings(
+      directory: directory, every: span.milliseconds / 1000, keep: count, command: command)
+  }
+}

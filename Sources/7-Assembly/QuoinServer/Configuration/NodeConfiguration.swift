@@ -1,0 +1,128 @@
+package import HTTPAPI
+import Logging
+import NIOCore
+package import NodeConfig
+import RaftCore
+import RaftTypes
+import Replica
+
+/// A node's validated configuration. Every value is checked here, before anything is opened.
+package struct NodeConfiguration: Sendable {
+  let id: NodeID
+  /// The data directory.
+  let data: String
+  let client: Endpoint
+  let peer: Endpoint
+  /// Under which names clients may ask.
+  let names: HostNames
+  /// The user to become, when started as root; nil: it stays who it is.
+  let user: String?
+  let security: SecuritySettings
+  let virtualAddress: VirtualAddress
+  let services: ServiceSettings
+  let consensus: Settings
+  let history: HistoryLimit
+  /// Nil: what suits the machine.
+  let memory: MemoryLimit?
+  let backups: BackupSettings?
+  let logLevel: Logger.Level
+  /// Where it is noted who changed what; nil: nowhere.
+  let auditFile: String?
+  /// Adds metrics that only the owner of the process can provide, such as those of its heap.
+  package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
+
+  /// Reads kvnode's flags, environment and file.
+  ///
+  /// - Parameter arguments: the command line, starting with the name of the binary.
+  package static func load(
+    _ arguments: [String], environment: [String: String]
+  ) throws(ConfigurationFault) -> NodeConfiguration {
+    try NodeConfiguration(ConfigurationValues(Flags(arguments), environment: environment))
+  }
+
+  init(_ values: ConfigurationValues) throws(ConfigurationFault) {
+    let number = try values.required(.nodeID)
+    guard let id = UInt64(number), id > 0 else {
+      throw .unusable(.nodeID, number, "a whole number from 1, unique in the cluster")
+    }
+    self.id = NodeID(id)
+    data = try DataDirectory.path(
+      of: self.id, named: values[.nodeData], in: values.fileLocatingData)
+    client = try values.endpoint(.listenClient)
+    peer = try values.endpoint(.listenPeer)
+    names = try Self.names(values, beside: client)
+    user = values[.nodeUser]
+    consensus = try Self.profile(values).with(leaseReads: Self.leaseReads(values))
+    virtualAddress = try VirtualAddress(values, beside: client)
+    services = try ServiceSettings(values)
+    security = try SecuritySettings(
+      values, node: self.id.number, data: data,
+      hosts: Self.hosts(client, peer, virtualAddress, values.list(.httpNames) ?? []))
+    history = try Self.history(values)
+    memory = try values[.memoryLimit].map { text throws(ConfigurationFault) in
+      guard let limit = MemoryLimit(text) else {
+        throw .unusable(.memoryLimit, text, MemoryLimit.expected)
+      }
+      return limit
+    }
+    backups = try BackupSettings.read(values)
+    let level = values[.logLevel] ?? "info"
+    guard let known = Logger.Level(rawValue: level) else {
+      throw .unusable(
+        .logLevel, level, "one of \(Logger.Level.allCases.map(\.rawValue).joined(separator: ", "))")
+    }
+    logLevel = known
+    auditFile = values[.auditFile]
+    if let auditFile, !auditFile.hasPrefix("/") {
+      throw .unusable(.auditFile, auditFile, "a path from the root, as /var/log/quoin/audit.log")
+    }
+  }
+
+  private static func history(_ values: ConfigurationValues) throws(ConfigurationFault)
+    -> HistoryLimit
+  {
+    guard let words = values.list(.historyKeep) else { return HistoryLimit() }
+    guard let limit = HistoryLimit(words: words) else {
+      throw .unusable(.historyKeep, words.joined(separator: ", "), HistoryLimit.expected)
+    }
+    return limit
+  }
+
+  /// Under what this node is reached: what its certificate must name.
+  private static func hosts(
+    _ client: Endpoint, _ peer: Endpoint, _ address: VirtualAddress, _ names: [String]
+  ) -> [String] {
+    let own = ["localhost", "127.0.0.1", "::1", client.host, peer.host] + names + address.hosts
+    return own.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+  }
+
+  private static func names(
+    _ values: ConfigurationValues, beside client: Endpoint
+  ) throws(ConfigurationFault) -> HostNames {
+    let names = values.list(.httpNames)
+    for name in names ?? [] where name.isEmpty || name.contains(where: { ":/ ".contains($0) }) {
+      throw .unusable(.httpNames, name, "names of hosts without a port, such as kv.example.com")
+    }
+    return HostNames((names ?? []) + [client.host], holdOnNetworks: names != nil)
+  }
+
+  private static func leaseReads(_ values: ConfigurationValues) throws(ConfigurationFault) -> Bool {
+    let word = values[.readsLease] ?? "off"
+    switch word {
+    case "on": return true
+    case "off": return false
+    case _: throw .unusable(.readsLease, word, "on or off")
+    }
+  }
+
+  private static func profile(_ values: ConfigurationValues) throws(ConfigurationFault) -> Settings
+  {
+    let name = values[.profile] ?? "lan"
+    switch name {
+    case "lan": return .lan
+    case "lan-fast": return .lanFast
+    case "wan": return .wan
+    case _: throw .unusable(.profile, name, "lan, lan-fast or wan")
+    }
+  }
+}

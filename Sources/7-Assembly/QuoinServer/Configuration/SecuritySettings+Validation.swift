@@ -1,0 +1,35 @@
+import Certificates
+import NodeConfig
+
+// A security setting takes effect or stops the start. Whether it can take effect depends on the
+// TLS modes, which come from the data directory unless the configuration sets them.
+extension SecuritySettings {
+  /// Throws if a setting would be ignored under these modes.
+  func validate(for modes: EncryptionModes) throws(ConfigurationFault) {
+    if wishes.userAuthority != nil, wishes.asking == .no {
+      throw .contradiction(
+        .tlsUsers, .tlsAsk,
+        "with tls.ask: no, clients are never asked for a certificate; remove one of the two")
+    }
+    guard modes.clients != .on else { return }
+    let state =
+      clients == nil
+      ? "tls.clients is not set, and the cluster's mode is \(modes.clients.rawValue)"
+      : "tls.clients is \(modes.clients.rawValue)"
+    if wishes.asking == .required {
+      throw .contradiction(
+        .tlsAsk, .tlsClients,
+        "\(state), so clients without TLS would be served without the required certificate; set "
+          + "tls.clients: on, or remove tls.ask")
+    }
+    guard modes.clients == .off else { return }
+    let unused: ConfigurationKey? =
+      wishes.files != nil ? .tlsCertificate : wishes.userAuthority != nil ? .tlsUsers : nil
+    if let unused {
+      throw .contradiction(
+        unused, .tlsClients,
+        "\(state), so \(unused.rawValue) would be ignored; set tls.clients to on or both, or "
+          + "remove \(unused.rawValue)")
+    }
+  }
+}

@@ -1,0 +1,74 @@
+import AdminSupport
+import Certificates
+import ClusterBootstrap
+import Foundation
+import KeyValueClient
+import NIOCore
+import NIOPosix
+import NetworkTypes
+import NodeConfig
+
+/// Polls `/readyz` of an embedded node.
+struct ReadinessProbe {
+  /// As for `kvctl cluster up`: enough to replay a long log and elect a leader.
+  private static let timeout: Duration = .seconds(60)
+
+  let node: LocalCluster.Node
+  let server: Server
+  let settings: [String: String]
+
+  /// Returns when the node knows a leader and has applied all that the leader has committed.
+  func wait() async throws {
+    let deadline = ContinuousClock.now + Self.timeout
+    let encryption = try encryption()
+    while true {
+      let problem: String
+      do {
+        let reply = try await request(encryption)
+        if reply.status == 200 { return }
+        problem = String(decoding: reply.body, as: UTF8.self).split(separator: "\n")
+          .joined(separator: " ")
+      } catch {
+        problem = "\(error)"
+      }
+      if server.hasStopped {
+        try await server.waitUntilStopped()
+        throw CommandFailure("node \(node.file.id) was stopped before it was ready")
+      }
+      guard ContinuousClock.now < deadline else {
+        throw CommandFailure(
+          "node \(node.file.id) at \(server.endpoint) is not ready after \(Self.timeout): "
+            + "\(problem); see its log", status: .unavailable)
+      }
+      try await Task.sleep(for: .milliseconds(20))
+    }
+  }
+
+  private func request(_ encryption: Encryption?) async throws -> HTTPReply {
+    var request = HTTPRequest(.get, "/readyz")
+    request.takesTimeout = false
+    // `Endpoint` and `ClientEncryption` name other types in this module.
+    var target = ClientConfiguration(
+      endpoints: [.init(host: node.file.client.host, port: node.file.client.port)]
+    ).endpoints[0]
+    target.isSecure = encryption != nil
+    let connection = try await Connection.open(
+      target, on: MultiThreadedEventLoopGroup.singleton, timeout: .seconds(5),
+      encryption: encryption ?? Encryption(.init())
+    ).get()
+    defer { connection.close() }
+    return try await connection.send(request, timeout: .seconds(5)).get()
+  }
+
+  /// Nil if the node accepts plaintext. It may require a client certificate, so one is issued.
+  private func encryption() throws -> Encryption? {
+    let values = try ConfigurationValues(file: node.configuration, settings: settings)
+    let folder = CertificateFolder(in: node.data)
+    guard try NodeConfiguration(values).security.modes(wanted: folder.wanted()).clients == .on
+    else { return nil }
+    let root = try folder.authority()?.issue(to: .user("root"), at: Date(), life: 3600)
+    let trusted = try String(contentsOfFile: folder.authorityFile, encoding: .utf8)
+    return Encryption(
+      .init(authority: trusted, certificate: try root?.chainText, key: root?.keyText))
+  }
+}

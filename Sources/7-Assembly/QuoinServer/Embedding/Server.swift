@@ -1,0 +1,90 @@
+public import Logging
+import NIOConcurrencyHelpers
+package import NIOCore
+import NodeConfig
+import RaftTypes
+
+/// One node of a cluster, running in this process.
+///
+/// The node runs until `stop()` is called or it fails, whether or not this object is retained. It
+/// installs no signal handlers, and leaves resource limits and the logging system alone.
+public final class Server: Sendable {
+  /// The address for clients, as `host:port`.
+  public let endpoint: String
+  private let service: NodeService
+  private let task: Task<Void, any Error>
+  private let isOver = NIOLockedValueBox(false)
+
+  /// Starts a node, and returns once it listens. It serves requests once there is a leader.
+  ///
+  /// A node never creates a cluster: on an empty directory it waits to be added to one. Create one
+  /// with `kvctl cluster init` or `EmbeddedCluster`.
+  ///
+  /// - Parameters:
+  ///   - configurationFile: the path of a node.yaml. Environment variables are not read.
+  ///   - settings: keys of node.yaml, such as `"listen.client"`, which override the file.
+  ///   - logger: used as it is. The default is a new logger with the level `log.level`.
+  /// - Throws: if the configuration is invalid, the data directory is locked or corrupt, or an
+  ///   address is in use. Nothing keeps running then.
+  public static func start(
+    configurationFile: String, settings: [String: String] = [:], logger: Logger? = nil
+  ) async throws -> Server {
+    let values = try ConfigurationValues(file: configurationFile, settings: settings)
+    let configuration = try NodeConfiguration(values)
+    try ProcessUser.check(configuration)
+    return try await Server(configuration, logger: logger, ownsProcess: false)
+  }
+
+  /// Starts a node.
+  /// - Parameter ownsProcess: the process exits with the node, so its threads are not waited for.
+  package init(_ configuration: NodeConfiguration, logger: Logger?, ownsProcess: Bool) async throws
+  {
+    ProcessFacts.begin()
+    var standard: Logger {
+      var log = Logger(label: "node \(configuration.id.number)")
+      log.logLevel = configuration.logLevel
+      return log
+    }
+    endpoint = configuration.client.description
+    service = NodeService(configuration, log: logger ?? standard, ownsProcess: ownsProcess)
+    let running = try await service.start()
+    task = Task { [isOver] in
+      defer { isOver.withLockedValue { $0 = true } }
+      try await running.value
+    }
+  }
+
+  /// Stops the node; a leader transfers its leadership first.
+  ///
+  /// When this returns, the node's threads, ports and directory lock are released, so it can be
+  /// started again. It waits for that even if the task is cancelled, and may be called repeatedly.
+  ///
+  /// - Throws: the error with which the node has failed, if it has.
+  public func stop() async throws {
+    requestStop()
+    try await task.value
+  }
+
+  /// Waits until the node has stopped and released its resources.
+  ///
+  /// - Throws: the error with which the node has failed, such as a disk error, or
+  ///   `CancellationError` if the task is cancelled. Cancellation does not stop the node.
+  public func waitUntilStopped() async throws {
+    let (events, continuation) = AsyncStream.makeStream(of: Never.self)
+    Task { [task] in
+      _ = await task.result
+      continuation.finish()
+    }
+    for await _ in events {}
+    try Task.checkCancellation()
+    try await task.value
+  }
+
+  /// Begins a clean stop, without waiting for it.
+  package func requestStop() { service.requestStop() }
+
+  /// The event loop that runs consensus and all requests.
+  package var eventLoop: any EventLoop { service.loop }
+
+  var hasStopped: Bool { isOver.withLockedValue { $0 } }
+}

@@ -1,0 +1,144 @@
+import ClientProtocol
+internal import ClientServices
+import Determinism
+import Glibc
+import HTTPAPI
+import KeyValueStore
+import NIOCore
+import NodeRuntime
+import PeerSockets
+import PosixStorage
+import RaftCore
+import RaftTypes
+import Replica
+
+/// Between the services and the replica loop: routes responses back. On their event loop.
+final class ClientGateway: CallPort, RequestPort {
+  weak var replica: ReplicaLoop<PosixFileSystem, PeerHub>?
+  /// How the node would hold the cluster's address.
+  var address: (any NodeAddress)?
+  /// Reads snapshot files for those who download them.
+  var snapshots: SnapshotWorkers<PosixFileSystem>?
+  /// Where the node's data is.
+  var directory: String?
+  /// When somebody last downloaded a snapshot to its end, in seconds since 1970.
+  private(set) var backupTime: time_t = 0
+  /// Nil: this node makes none.
+  var backups: NodeBackups?
+  var security: NodeSecurity?
+  weak var services: Services?
+  var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
+  private var askers = AskerTable()
+  private(set) var followed: [UInt64: FollowedCall] = [:]
+  private var lastTag: UInt64 = 0
+
+  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
+    replica?.offer(.call(call, tag: askers.admit(receiver, tag: tag)))
+  }
+
+  func answer(_ reply: ClientReply, tag: UInt64) {
+    let asker = askers.take(tag)
+    asker.receiver.deliver(reply, tag: asker.tag)
+  }
+
+  func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
+    lastTag += 1
+    let followed = FollowedCall(lastTag, for: subscriber, at: self)
+    self.followed[lastTag] = followed
+    replica?.offer(.subscribe(call, tag: lastTag))
+    return followed
+  }
+
+  func tell(_ news: WatchNews) {
+    guard let followed = followed[news.tag] else { return }
+    if case .end = news.body { self.followed[news.tag] = nil }
+    followed.hear(news.body)
+  }
+
+  func forget(_ tag: UInt64) {
+    guard followed.removeValue(forKey: tag) != nil else { return }
+    replica?.offer(.unsubscribe(tag: tag))
+  }
+
+  func read(_ wish: SnapshotWish, for taker: any SnapshotTaker) {
+    guard let snapshots, let loop = replica?.eventLoop,
+      let position = wish.position ?? replica?.replica.core.snapshot?.position
+    else { return taker.take(nil) }
+    let (waiting, this) = (
+      NIOLoopBound(taker, eventLoop: loop), NIOLoopBound(self, eventLoop: loop)
+    )
+    snapshots.read(position, at: wish.offset, wish.count) { piece in
+      loop.execute {
+        if let piece, wish.offset + UInt64(piece.bytes.count) == piece.size {
+          this.value.backupTime = time(nil)
+        }
+        waiting.value.take(
+          piece.map { SnapshotPiece(position: position, size: $0.size, bytes: $0.bytes[...]) })
+      }
+    }
+  }
+
+  var stamp: ReplyStamp {
+    replica?.stamp
+      ?? ReplyStamp(node: NodeID(0), term: .zero, index: .zero, revision: Revision(0))
+  }
+
+  var condition: NodeCondition {
+    guard let replica = replica?.replica else {
+      preconditionFailure("ClientGateway: asked before the node was built")
+    }
+    let status = replica.ownStatus
+    let hasLeader = replica.core.leader != nil
+    let lag = replica.lag
+    let lack =
+      if lag > 0 {
+        "\(lag) entries that the cluster committed are not applied here"
+      } else if hasLeader, !replica.hasAppliedInTerm {
+        "nothing of the present leader is applied here yet"
+      } else {
+        ""
+      }
+    return NodeCondition(
+      isAlive: true, disk: replica.settings.incarnation, cluster: replica.settings.cluster,
+      status: status, oldestRevision: replica.store.oldestRevision, leader: replica.leaderHint,
+      lag: lag,
+      checks: [
+        membership(of: replica),
+        .init(
+          name: "leader", isPassed: hasLeader,
+          detail: hasLeader ? "" : "no leader is known: is a majority of the voters running?"),
+        .init(name: "caught_up", isPassed: lack.isEmpty, detail: lack),
+        .init(
+          name: "state", isPassed: replica.core.stateIsSound,
+          detail: replica.core.stateIsSound
+            ? "" : "the state is damaged, and is being replaced by another node's"),
+        .init(
+          name: "disk", isPassed: !replica.isDiskFull,
+          detail: replica.isDiskFull ? "the disk is full: free space" : ""),
+      ])
+  }
+
+  private func membership(of replica: Replica) -> NodeCondition.Check {
+    guard let membership = replica.core.membership else {
+      return .init(
+        name: "member", isPassed: false,
+        detail: "this disk is new and waits for the leader to fill it. " + WaitingPort.remedy)
+    }
+    let isMember = membership.members[replica.settings.id] != nil
+    return .init(
+      name: "member", isPassed: isMember,
+      detail: isMember ? "" : "this node is no member of the cluster (any more): stop it")
+  }
+
+  var addressReport: AddressReport {
+    var report = address?.report ?? AddressReport()
+    if let reason = replica?.replica.addressAbsence {
+      report.remark = "leads, and does not get the address: \(reason)"
+    }
+    return report
+  }
+
+  var addressLedger: AddressLedger { replica?.replica.store.addresses ?? AddressLedger() }
+
+  func announceAddress() { address?.announce() }
+}

@@ -1,0 +1,306 @@
+import ClientProtocol
+internal import ClientServices
+import Determinism
+import EtcdAPI
+import Glibc
+import HTTPAPI
+import KeyValueStore
+import Logging
+internal import LoopEnvironment
+import NIOCore
+import NodeRuntime
+import PeerProtocol
+import PeerSockets
+import PosixStorage
+import RaftCore
+import RaftTypes
+import Replica
+import WriteAheadLog
+
+/// A working node: the replica loop with everything it is wired to. On its event loop.
+final class Node: RunningNode {
+  private let configuration: NodeConfiguration
+  private let loop: any EventLoop
+  private let log: Logger
+  private let replica: ReplicaLoop<PosixFileSystem, PeerHub>
+  private let hub: PeerHub
+  private let server: HTTPServer
+  private let etcd: EtcdServer
+  private let gateway: ClientGateway
+  private let address: any NodeAddress
+  private let services: ServiceHost?
+  private let storage: StorageWorker<PosixFileSystem>
+  private let snapshots: SnapshotWorkers<PosixFileSystem>
+  private let scans: ScanWorker
+  private let ended: EventLoopPromise<NodeEnding>
+  private let damaged: [LogPosition]
+  private var memory: MemoryWatch
+  private var nextLook: Scheduled<Void>?
+  private let relocation: Relocation?
+  private let security: NodeSecurity
+  private let authentication: AuthenticationState
+  private let audit: AuditLog?
+
+  init(
+    _ configuration: NodeConfiguration, _ disk: RecoveredDisk, on loop: any EventLoop,
+    ended: EventLoopPromise<NodeEnding>, security: NodeSecurity, log: Logger
+  ) throws {
+    self.configuration = configuration
+    self.loop = loop
+    self.log = log
+    self.ended = ended
+    self.security = security
+    damaged = disk.recovery.damaged
+    memory = MemoryWatch(configuration.memory, all: Memory.all)
+    let identity = disk.recovery.identity
+    let target = NIOLoopBoundBox<ReplicaLoop<PosixFileSystem, PeerHub>?>(nil, eventLoop: loop)
+    let mailbox = Mailbox(
+      deliver: { inputs in
+        loop.execute { for input in inputs { target.value?.offer(input) } }
+      }, failed: { reason in loop.execute { ended.fail(StartFault.failed(reason)) } })
+    storage = StorageWorker(disk.log, on: disk.files, mailbox: mailbox)
+    let settings = ReplicaSettings(configuration, identity)
+    snapshots = SnapshotWorkers(
+      on: disk.files, storage: storage, mailbox: mailbox,
+      chunkBytes: settings.limits.chunkBytes, log: log)
+    scans = ScanWorker(mailbox)
+    var random = SystemRandomNumberGenerator()
+    hub = PeerHub(
+      on: loop,
+      as: Handshake.Identity(
+        cluster: identity.cluster, node: identity.node, incarnation: identity.incarnation,
+        process: random.next()),
+      seed: random.next(), logger: log)
+    for place in disk.moved?.places ?? [] { hub.moved[place.id] = place.peerAddress }
+    gateway = ClientGateway()
+    let requests = Services(port: gateway, environment: EventLoopEnvironment(loop))
+    audit = configuration.auditFile.map { AuditLog($0, log: log) }
+    authentication = AuthenticationState(
+      disk.store.rights, for: requests, directory: disk.files.root, on: loop, log: log)
+    server = HTTPServer(
+      on: loop, port: gateway, services: requests, limits: .ofThisProcess,
+      names: configuration.names)
+    etcd = EtcdServer(on: loop, port: gateway, services: requests)
+    server.serveHTTP2 = etcd.serve
+    security.secure(hub, server)
+    server.documents = etcd
+    address = try configuration.virtualAddress.table(
+      for: identity, times: settings.consensus, server: server, on: loop, seed: random.next(),
+      log: log)
+    gateway.address = address
+    replica = ReplicaLoop(
+      eventLoop: loop,
+      replica: Replica(
+        settings: settings, recovered: Recovered(disk.recovery), store: disk.store,
+        seed: random.next(), at: ReplicaLoop<PosixFileSystem, PeerHub>.now(),
+        since: disk.began),
+      links: hub, storage: storage, snapshots: snapshots, scans: scans, address: address, log: log)
+    let turns = replica
+    services = configuration.serviceSetting(identity, on: loop, log: log).map { setting in
+      ServiceHost(setting) { [weak turns] in turns?.offer($0) }
+    }
+    replica.services = services
+    target.value = replica
+    gateway.replica = replica
+    relocation = disk.moved.map { [gateway] in
+      Relocation($0, disk.files, gateway, on: loop, log: log)
+    }
+    wire(disk)
+  }
+
+  /// Lets the parts know each other.
+  private func wire(_ disk: RecoveredDisk) {
+    gateway.snapshots = snapshots
+    gateway.security = security
+    if let settings = configuration.backups {
+      let backups = NodeBackups(
+        settings, disk.recovery.identity, memoryLimit: memory.limitInForce, on: loop, log: log)
+      backups.gateway = gateway
+      backups.state = { [weak replica] in replica?.replica.backup }
+      backups.failureChanged = { [weak replica] in replica?.offer(.backupFault($0)) }
+      replica.followEntries = backups.take
+      replica.didQuarantine = backups.distrust
+      gateway.backups = backups
+    }
+    server.services.audit = audit
+    gateway.services = server.services
+    gateway.processMetrics = configuration.processMetrics
+    replica.followRights = authentication.update
+    gateway.directory = disk.files.root
+    address.offer = { [weak replica] in replica?.offer($0) }
+    replica.delegate = self
+    hub.delegate = self
+  }
+
+  func listen() -> EventLoopFuture<Void> {
+    Listening.start(hub, server, configuration, on: loop, log: log).assumeIsolated().flatMap {
+      self.address.start()
+    }.map {
+      for position in self.damaged.prefix(1) { self.replica.offer(.snapshotDamaged(position)) }
+      self.replica.start()
+      self.authentication.start()
+      self.watchMemory()
+      self.gateway.backups?.tick()
+      self.snapshots.startScrubbing()
+      self.relocation?.start()
+      self.log.notice(
+        "serves clients at \(self.configuration.client), members at \(self.configuration.peer)")
+    }.nonisolated()
+  }
+
+  func stop() {
+    log.notice("stops: hands over first")
+    replica.offer(.stop)
+  }
+
+  private func watchMemory() {
+    lookAtMemory()
+    nextLook = loop.assumeIsolated().scheduleTask(in: .milliseconds(250)) { [weak self] in
+      self?.watchMemory()
+    }
+  }
+
+  private func lookAtMemory() {
+    guard let used = Memory.used, memory.look(used: used, available: Memory.available) else {
+      return
+    }
+    replica.offer(.memoryShort(memory.isShort))
+    if memory.isShort {
+      log.error(
+        """
+        takes \(used >> 20) MiB of memory, the limit is \(memory.limitInForce >> 20) MiB \
+        (memory.limit): while it leads, only deletions and compactions are taken
+        """)
+    } else {
+      log.notice("has memory again: takes everything")
+    }
+  }
+
+  func close() -> EventLoopFuture<Void> {
+    nextLook?.cancel()
+    relocation?.stop()
+    address.stop()
+    etcd.drain()
+    authentication.stop()
+    services?.stop()
+    return server.drain(within: .seconds(1)).assumeIsolated().flatMap {
+      self.hub.close()
+    }.flatMap {
+      let backedUp = self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
+      // The others know that this node is gone, so what follows delays nobody. The log comes first,
+      // because a snapshot must not be ahead of it.
+      let written = self.loop.makePromise(of: Void.self)
+      let last = self.replica.replica.lastSnapshot
+      let snapshots = self.snapshots
+      self.scans.stop()
+      self.audit?.stop()
+      self.storage.stop { snapshots.stop(writing: last) { written.succeed() } }
+      return written.futureResult.flatMap { backedUp }
+    }.nonisolated()
+  }
+}
+
+extension Node: ReplicaLoopDelegate {
+  func answer(_ reply: ClientReply, tag: UInt64) { gateway.answer(reply, tag: tag) }
+  func tell(_ news: WatchNews) { gateway.tell(news) }
+  func stopped() { ended.succeed(.stopped) }
+  func failed(_ fault: ReplicaFault) {
+    switch fault {
+    case .diverged, .unknownLevel: ended.fail(StartFault.failed(fault.sentence))
+    case .oldCopy:
+      log.error("\(fault.sentence)")
+      ended.succeed(.oldCopy)
+    }
+  }
+}
+
+extension Node: PeerHubDelegate {
+  func peerHub(_ hub: PeerHub, received frame: PeerFrame, from peer: NodeID) {
+    replica.offer(.frame(frame, from: peer))
+  }
+  func peerHubFinishedReading(_ hub: PeerHub) {}
+  func peerHubChangedGuardedSockets(_ hub: PeerHub) {
+    let heirs = Heirs(
+      sockets: { [weak hub] in hub?.guardedSockets ?? [] },
+      word: { [weak hub] in hub?.lastWord($0) ?? [] })
+    address.heirsChanged(heirs)
+    services?.heirsChanged(heirs)
+  }
+  func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {
+    log.info("is connected to node \(peer.number)")
+  }
+  func peerHub(
+    _ hub: PeerHub, met peer: NodeID, on disk: DiskIncarnation, understanding level: Level
+  ) {
+    replica.offer(.peerLevel(peer, level))
+    replica.offer(.peerDisk(peer, disk))
+  }
+  func peerHub(_ hub: PeerHub, metCopyOf node: NodeID, at address: String) {
+    replica.offer(.copyMet(node, at: address))
+  }
+  func peerHub(_ hub: PeerHub, takenInBy cluster: ClusterID) {
+    preconditionFailure("Node: taken in by \(cluster), though it belongs to a cluster")
+  }
+  func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: LinkLoss) {
+    replica.offer(.linkLost(peer, loss))
+  }
+  func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: LinkFailure) {
+    switch failure {
+    case .refused(.unknownMember(configuration.id)):
+      log.error(
+        """
+        node \(peer.number) says that this node is no member of the cluster: it was removed, and \
+        may be stopped. To bring it back: kvctl member add \(configuration.id.number)
+        """)
+    case .refused(.duplicateNode): log.error("node \(peer.number) refuses this node: \(failure)")
+    case .refused, .unsuitable, .unreachable:
+      log.warning("is not connected to node \(peer.number): \(failure)")
+    }
+  }
+}
+
+extension ReplicaFault {
+  /// What happened and what to do.
+  var sentence: String {
+    switch self {
+    case .diverged(let index):
+      "no quorum shares a state at index \(index.number): nobody can say what is right; "
+        + "compare the disks with `kvctl recover plan`"
+    case .unknownLevel(let level, let index):
+      "the cluster is on \(level) since index \(index.number), which this program does not know: "
+        + "start a newer one; the data is untouched"
+    case .oldCopy(let copy):
+      """
+      this data directory is older than what the node promised with it: its log ends at index \
+      \(copy.end.number), and the leader counts on everything up to \
+      \(copy.acknowledged.number). Was a copy of the directory put back, or does the disk forget \
+      what it synced? The node begins again without a vote, and gets it back from the leader once \
+      it has caught up
+      """
+    }
+  }
+}
+
+extension ReplicaSettings {
+  init(_ configuration: NodeConfiguration, _ identity: DiskIdentity) {
+    self.init(
+      id: identity.node, incarnation: identity.incarnation, cluster: identity.cluster,
+      consensus: configuration.consensus, pid: UInt32(getpid()),
+      clientAddress: configuration.client.description,
+      peerAddress: configuration.peer.description,
+      virtualAddress: configuration.virtualAddress.text)
+    history = configuration.history
+    addressTerms = configuration.virtualAddress.terms(configuration.consensus)
+    makesBackups = configuration.backups != nil
+    servesAddresses = !configuration.services.networks.isEmpty
+  }
+}
+
+extension HTTPAPI.Limits {
+  /// As many connections as there may be open files.
+  fileprivate static var ofThisProcess: Self {
+    var limits = Self()
+    limits.connections = min(limits.connections, OpenFiles.forClients)
+    return limits
+  }
+}

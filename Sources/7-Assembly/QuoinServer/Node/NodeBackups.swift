@@ -1,0 +1,161 @@
+import Backups
+import ClientProtocol
+internal import ClientServices
+internal import Determinism
+import EntryFormat
+import KeyValueStore
+import Logging
+import NIOCore
+import NodeRuntime
+import PosixStorage
+import RaftTypes
+import WriteAheadLog
+
+/// Gathers what the node applies for its backups, and has them written and copied. On the node's
+/// event loop.
+final class NodeBackups {
+  /// The node's state; nil while it has none to rely on.
+  var state: () -> (SnapshotDescriptor, StoreView)? = { nil }
+  var failureChanged: (String?) -> Void = { _ in }
+  weak var gateway: ClientGateway?
+  /// Why backups fail; nil: they do not.
+  private(set) var failure: String?
+  /// When the newest snapshot was begun, in seconds since 1970.
+  var made: UInt64 { workers.report.made }
+
+  private let directory: String
+  private let workers: BackupWorkers<PosixFileSystem>
+  private let memoryLimit: UInt64
+  private let loop: any EventLoop
+  private let log: Logger
+  private var command: BackupCommand?
+  private var entries: [Entry] = []
+  private var bytes = 0
+  private var secondsLeft = 0
+  private var next: Scheduled<Void>?
+  /// The node has applied every write that was committed before this time.
+  private var confirmed: LogTime?
+  private var secondsUnconfirmed = 0
+  private var isConfirming = false
+
+  init(
+    _ settings: BackupSettings, _ disk: DiskIdentity, memoryLimit: UInt64, on loop: any EventLoop,
+    log: Logger
+  ) {
+    directory = settings.directory
+    self.memoryLimit = memoryLimit
+    self.loop = loop
+    self.log = log
+    command = settings.command.map { BackupCommand($0, directory: settings.directory) }
+    let files = PosixFileSystem(root: settings.directory)
+    // The node serves without it; the first backup says what is wrong.
+    try? files.makeRoot()
+    workers = BackupWorkers(
+      files, of: disk.node, in: disk.cluster, every: settings.every, keep: settings.keep, log: log)
+  }
+
+  func take(_ applied: [Entry]) {
+    entries += applied
+    for entry in applied { bytes += EntryFormat.size(of: entry) }
+    if bytes >= Backups.Limits.logBytes { submit() }
+  }
+
+  /// The node's state was wrong, and so may be the snapshot and the hashes in its backups.
+  func distrust() {
+    confirmed = nil
+    workers.distrust("the node's state differed from the quorum's")
+  }
+
+  /// Once a second from now on.
+  func tick() {
+    secondsLeft -= 1
+    if secondsLeft <= 0 { submit() }
+    confirm()
+    command?.poll(version, now: loop.now)
+    let stale = secondsUnconfirmed > Backups.Limits.unconfirmedSeconds ? Self.staleCause : nil
+    let now = workers.report.failure ?? command?.failure ?? stale
+    if let now, now != failure { log.error("backups to \(directory) fail: \(now)") }
+    if now == nil, failure != nil { log.notice("backups to \(directory) work again") }
+    if now != failure { failureChanged(now) }
+    failure = now
+    // Just after each full second, so that a confirmation covers the whole second before it.
+    let wait = 1005 - Int64(BackupBatch.wallClock.milliseconds % 1000)
+    next = loop.assumeIsolated().scheduleTask(in: .milliseconds(wait)) { [weak self] in
+      self?.tick()
+    }
+  }
+
+  /// Completes when the last entries are written and copied, or the time for that is up.
+  func stop() -> EventLoopFuture<Void> {
+    next?.cancel()
+    let seconds = Int64(Backups.Limits.stopSeconds)
+    let deadline = loop.now + .seconds(seconds)
+    let written = loop.makePromise(of: Bool.self)
+    workers.stop(after: takeBatch()) { written.succeed(true) }
+    // What is on disk by then is worth copying.
+    loop.scheduleTask(in: .seconds(seconds / 2)) { written.succeed(false) }
+    let done = loop.makePromise(of: Void.self)
+    written.futureResult.assumeIsolated().whenSuccess { isWritten in
+      if let cause = isWritten ? self.workers.report.failure : "writing took too long" {
+        self.log.error("the last backup to \(self.directory) failed: \(cause)")
+      }
+      let version = self.version
+      self.command?.hurry(version, now: self.loop.now)
+      self.finishCopy(of: version, by: deadline, done)
+    }
+    return done.futureResult
+  }
+
+  private func finishCopy(
+    of version: BackupCommand.Version, by deadline: NIODeadline, _ done: EventLoopPromise<Void>
+  ) {
+    command?.poll(version, now: loop.now)
+    if command?.isFinished(version) == false, loop.now < deadline {
+      loop.assumeIsolated().scheduleTask(in: .milliseconds(20)) {
+        self.finishCopy(of: version, by: deadline, done)
+      }
+      return
+    }
+    if let cause = command?.abandon(version) {
+      log.error(
+        "the last backup files were not copied: \(cause); run backup.command on \(directory)")
+    }
+    done.succeed()
+  }
+
+  private static let staleCause =
+    "this node has not been up to date with a quorum for \(Backups.Limits.unconfirmedSeconds) s"
+
+  private var version: BackupCommand.Version {
+    let report = workers.report
+    return BackupCommand.Version(files: report.files, heartbeats: report.heartbeats)
+  }
+
+  /// A node that is cut off applies nothing, just like one of an idle cluster. A linearizable read
+  /// tells them apart.
+  private func confirm() {
+    secondsUnconfirmed += 1
+    guard !isConfirming, let services = gateway?.services else { return }
+    isConfirming = true
+    let begun = BackupBatch.wallClock
+    services.synchronize(timeout: .seconds(5)) { [weak self] result in
+      self?.isConfirming = false
+      guard let self, case .success = result else { return }
+      (confirmed, secondsUnconfirmed) = (begun, 0)
+    }
+  }
+
+  private func submit() {
+    guard let batch = takeBatch() else { return }
+    workers.submit(batch)
+    secondsLeft = Backups.Limits.logSeconds
+  }
+
+  private func takeBatch() -> BackupBatch? {
+    defer { (entries, bytes) = ([], 0) }
+    guard let (end, view) = state() else { return nil }
+    let used = Memory.used ?? .max
+    let canDecode = used < memoryLimit / 3 && used < (Memory.available ?? .max) / 2
+    return BackupBatch(entries, end, view, confirmed: confirmed, canDecode: canDecode)
+  }
+}

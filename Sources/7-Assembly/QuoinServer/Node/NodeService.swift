@@ -1,0 +1,272 @@
+import CProcess
+import Determinism
+import Glibc
+import KeyValueStore
+import Logging
+import NIOConcurrencyHelpers
+import NIOCore
+import NIOPosix
+import NodeRuntime
+import PeerSockets
+import PosixStorage
+import RaftTypes
+import Replica
+import WriteAheadLog
+
+/// Runs a node on its data directory: lock, recover, serve, hand over, release.
+///
+/// The node is rebuilt when an empty disk joins a cluster, or a disk turns out to be an old copy.
+final class NodeService: Sendable {
+  private struct State {
+    var lock: DirectoryLock?
+    /// The node that is serving, and how it will end.
+    var current: (node: NIOLoopBound<any RunningNode>, ending: EventLoopFuture<NodeEnding>)?
+    var isStopRequested = false
+  }
+
+  let loop: any EventLoop
+  private let configuration: NodeConfiguration
+  private let log: Logger
+  private let files: PosixFileSystem
+  private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+  private let workers = WorkerGroup()
+  /// The process exits with the node, so threads are not waited for: the exit ends them sooner.
+  private let ownsProcess: Bool
+  private let state = NIOLockedValueBox(State())
+
+  init(_ configuration: NodeConfiguration, log: Logger, ownsProcess: Bool) {
+    self.configuration = configuration
+    self.log = log
+    self.ownsProcess = ownsProcess
+    files = PosixFileSystem(root: configuration.data)
+    loop = group.next()
+  }
+
+  /// Returns once the node listens. The task ends when it has stopped and released everything.
+  func start() async throws -> Task<Void, any Error> {
+    let security: NIOLoopBound<NodeSecurity>
+    do {
+      try await Self.blocking { try self.lockDirectory() }
+      security = try await loop.submit { try self.startOnLoop() }.get()
+      try await launch(security)
+    } catch {
+      try? await release()
+      throw error
+    }
+    return Task {
+      do {
+        while true {
+          let ending = try await waitForEnding()
+          guard try await Self.blocking({ try self.prepare(after: ending) }) else { break }
+          try await launch(security)
+        }
+      } catch {
+        try? await release()
+        throw error
+      }
+      try await release()
+    }
+  }
+
+  /// Begins a clean stop.
+  func requestStop() {
+    state.withLockedValue { state in
+      guard !state.isStopRequested else { return }
+      state.isStopRequested = true
+      if let node = state.current?.node { loop.execute { node.value.stop() } }
+    }
+  }
+
+  private func lockDirectory() throws {
+    try StartFault.naming("the data directory \(configuration.data)") { try files.makeRoot() }
+    let lock = try DirectoryLock(directory: configuration.data, birth: process_birth_of)
+    state.withLockedValue { $0.lock = lock }
+    if lock.isCopied { warnOfCopy() }
+    if let file = configuration.auditFile { try AuditLog.check(file) }
+  }
+
+  private func startOnLoop() throws -> NIOLoopBound<NodeSecurity> {
+    // This thread writes to all sockets. A peer that hangs up must not kill the process, whatever
+    // handler that has for SIGPIPE.
+    var signals = sigset_t()
+    sigemptyset(&signals)
+    sigaddset(&signals, SIGPIPE)
+    pthread_sigmask(SIG_BLOCK, &signals, nil)
+    let security = try StartFault.naming("TLS") {
+      try NodeSecurity(configuration.security, on: loop, log: log)
+    }
+    security.warn(configuration)
+    security.start()
+    return NIOLoopBound(security, eventLoop: loop)
+  }
+
+  /// Builds the node from its directory and binds its addresses.
+  private func launch(_ security: NIOLoopBound<NodeSecurity>) async throws {
+    let ended = loop.makePromise(of: NodeEnding.self)
+    var built: NIOLoopBound<any RunningNode>?
+    do {
+      let node = try await build(security, ended: ended)
+      built = node
+      try await loop.flatSubmit { node.value.listen() }.get()
+      state.withLockedValue { state in
+        state.current = (node, ended.futureResult)
+        if state.isStopRequested { loop.execute { node.value.stop() } }
+      }
+    } catch {
+      ended.succeed(.stopped)
+      if let built, !ownsProcess { try? await close(built) }
+      throw error
+    }
+  }
+
+  private func waitForEnding() async throws -> NodeEnding {
+    guard let (node, ending) = state.withLockedValue({ $0.current }) else { return .stopped }
+    let result = await withCheckedContinuation { waiter in
+      ending.whenComplete { waiter.resume(returning: $0) }
+    }
+    let isStopping = state.withLockedValue { state in
+      state.current = nil
+      return state.isStopRequested
+    }
+    switch result {
+    case .success: try await close(node)
+    // Closing a node that is stopping writes a snapshot, which a failed log may not reach.
+    case .failure: if !ownsProcess, !isStopping { try? await close(node) }
+    }
+    return try result.get()
+  }
+
+  private func close(_ node: NIOLoopBound<any RunningNode>) async throws {
+    try await loop.flatSubmit { node.value.close() }.get()
+  }
+
+  /// The workers go first, because they post to the loop and write to the directory.
+  private func release() async throws {
+    if !ownsProcess { await workers.stop() }
+    defer { state.withLockedValue { $0.lock = nil } }
+    try await group.shutdownGracefully()
+  }
+
+  /// Runs disk I/O outside the threads that all tasks of the process share.
+  private static func blocking<Result: Sendable>(
+    _ body: @escaping @Sendable () throws -> Result
+  ) async throws -> Result {
+    try await NIOThreadPool.singleton.runIfActive(body)
+  }
+
+  // Only a leader that was there can tell how much a copy lacks (decision 20).
+  private func warnOfCopy() {
+    log.error(
+      """
+      the data directory \(configuration.data) was copied to where it is. If the node ran on after \
+      the copy was made, writes that it acknowledged since are missing here, and are lost if no \
+      other node that runs has them: stop this node, empty the directory and start it again, and \
+      the leader fills it. If all nodes were stopped when they were copied, nothing is missing
+      """)
+  }
+
+  /// Prepares the directory for rebuilding the node; false if the node has stopped.
+  private func prepare(after ending: NodeEnding) throws -> Bool {
+    try StartFault.naming("the data directory \(configuration.data)") {
+      switch ending {
+      case .stopped: return false
+      case .takenIn(let cluster, let disk):
+        try WriteAheadLog.format(
+          files, DiskIdentity(cluster: cluster, node: configuration.id, incarnation: disk),
+          genesis: nil)
+      case .oldCopy: try WriteAheadLog.forgetPromises(files)
+      }
+      return true
+    }
+  }
+
+  /// A function of its own, so that the recovered state is freed when it returns. Otherwise all
+  /// that it shares with the current state would stay in memory, whatever is compacted.
+  private func build(
+    _ security: NIOLoopBound<NodeSecurity>, ended: EventLoopPromise<NodeEnding>
+  ) async throws -> NIOLoopBound<any RunningNode> {
+    let disk = try await Self.blocking { try self.recover() }
+    return try await loop.submit { [configuration, loop, log, workers] in
+      let node = try workers.collect { () -> any RunningNode in
+        guard let disk else {
+          return WaitingNode(
+            configuration, as: DiskIncarnation(.random(in: .min ... .max)), on: loop, ended: ended,
+            security: security.value, log: log)
+        }
+        return try Node(
+          configuration, disk, on: loop, ended: ended, security: security.value, log: log)
+      }
+      return NIOLoopBound(node, eventLoop: loop)
+    }.get()
+  }
+
+  /// Reads the snapshot and the log; nil if the directory is empty.
+  private func recover() throws -> RecoveredDisk? {
+    // The directory is locked, so every earlier node on it has ended.
+    let began = ReplicaLoop<PosixFileSystem, PeerHub>.now()
+    var random = SystemRandomNumberGenerator()
+    var state: Result<Store, SnapshotFault>?
+    let opening = try WriteAheadLog.open(
+      files, renewal: DiskIncarnation(random.next())
+    ) { reader throws(LogFault) in
+      state = try SnapshotLoading.read(&reader)
+    }
+    switch opening {
+    case .unformatted: return nil
+    case .opened(let wal, let recovery):
+      guard recovery.identity.node == configuration.id else {
+        throw StartFault.otherNode(
+          configuration.data, holds: recovery.identity.node, wanted: configuration.id)
+      }
+      for note in recovery.notes { log.warning("recovery: \(note.sentence)") }
+      if !files.passesPageCache("lock") {
+        log.warning(
+          """
+          the file system of \(configuration.data) does not let the log pass the page cache \
+          (O_DIRECT): it serves all the same, and each write costs more; ext4 and XFS let it
+          """)
+      }
+      let store =
+        try recovery.snapshot.map { snapshot in
+          try StartFault.naming("the snapshot \(snapshot.path)") { try state?.get() }
+        } ?? nil
+      return RecoveredDisk(
+        files: files, log: wal, recovery: recovery, store: store ?? Store(), began: began,
+        moved: try MovedMembers.read(files))
+    }
+  }
+}
+
+/// Why a node does not go on as it was.
+enum NodeEnding: Sendable {
+  /// It was told to.
+  case stopped
+  /// It waited on an empty disk, and this cluster has taken that in under this name.
+  case takenIn(ClusterID, DiskIncarnation)
+  /// Its disk holds less than it promised.
+  case oldCopy
+}
+
+/// What the process keeps running; on its loop.
+protocol RunningNode: AnyObject {
+  /// Binds the addresses; fails when one is taken.
+  func listen() -> EventLoopFuture<Void>
+  /// Begins a clean stop; the promise given at the start completes when it is done.
+  func stop()
+  /// Closes what is still open.
+  func close() -> EventLoopFuture<Void>
+}
+
+/// A log and what was in it. Unchecked: made by the starting thread, used by the storage thread
+/// alone.
+struct RecoveredDisk: @unchecked Sendable {
+  let files: PosixFileSystem
+  let log: WriteAheadLog<PosixFileSystem>
+  let recovery: Recovery
+  /// The state of the recovery's snapshot; empty without one.
+  let store: Store
+  /// When this life of the node began.
+  let began: Instant
+  /// Nil: the members are where the membership says.
+  let moved: MovedMembers?
+}

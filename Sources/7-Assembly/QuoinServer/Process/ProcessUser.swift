@@ -1,0 +1,68 @@
+import Glibc
+
+/// The user that the process runs as: root only as long as it takes to start the guard.
+package enum ProcessUser {
+  /// Starts the guard if one is needed, switches to `node.user`, and executes this binary again as
+  /// that user. Returns if no switch is needed. Call it before anything is opened.
+  package static func settle(_ configuration: NodeConfiguration, warn: (String) -> Void) throws {
+    guard let name = configuration.user else { return }
+    let (user, group) = try find(name)
+    guard geteuid() == 0 else {
+      if geteuid() == user { return }
+      throw StartFault.unusable(
+        "node.user", reason: "only root can become \(name); this process runs as user \(geteuid())")
+    }
+    do throws(StartFault) {
+      try startGuard(configuration, for: user)
+    } catch {
+      // Without a guard the node still votes and stores data.
+      warn("\(error): goes on without a guard")
+    }
+    guard initgroups(name, group) == 0, setgid(group) == 0, setuid(user) == 0 else {
+      throw StartFault.unusable(
+        "node.user", reason: "cannot become \(name): \(String(cString: strerror(errno)))")
+    }
+    // Every way back must be shut: capabilities(7), with setuid(2) leaving all three ids.
+    if user != 0, setuid(0) == 0 {
+      throw StartFault.unusable(
+        "node.user", reason: "this process became \(name) and could return to root")
+    }
+    if user != 0 { try startOver() }
+  }
+
+  /// Throws unless the process runs as `node.user`. An embedded node cannot switch users.
+  static func check(_ configuration: NodeConfiguration) throws(StartFault) {
+    guard let name = configuration.user, try find(name).0 != geteuid() else { return }
+    throw StartFault.unusable(
+      "node.user",
+      reason: "an embedded node cannot switch users; run the process as \(name), or remove the key")
+  }
+
+  private static func startGuard(
+    _ configuration: NodeConfiguration, for user: uid_t
+  ) throws(StartFault) {
+    let services = configuration.services
+    if case .interface(_, _, let socket) = configuration.virtualAddress {
+      try GuardProcess.ensure(at: socket, for: user, networks: services.networks)
+    } else if !services.networks.isEmpty {
+      try GuardProcess.ensure(at: services.guardSocket, for: user, networks: services.networks)
+    }
+  }
+
+  /// The process's first thread has ended by now and would show root's id and capabilities for
+  /// ever. exec(2) makes a new process of this thread alone.
+  private static func startOver() throws(StartFault) {
+    let words = CommandLine.arguments.map { strdup($0) } + [nil]
+    // By its path, so that it keeps its name in ps(1).
+    if let path = Executable.own { execv(path, words) }
+    throw StartFault.unusable(
+      "node.user", reason: "cannot start over: \(String(cString: strerror(errno)))")
+  }
+
+  private static func find(_ name: String) throws(StartFault) -> (uid_t, gid_t) {
+    guard let entry = getpwnam(name)?.pointee else {
+      throw StartFault.unusable("node.user", reason: "no user is called \(name): see getent passwd")
+    }
+    return (entry.pw_uid, entry.pw_gid)
+  }
+}

@@ -1,0 +1,38 @@
+internal import ChildProcesses
+internal import ClusterAdmin
+internal import ClusterBootstrap
+internal import NodeConfig
+
+extension ClusterStart {
+  init(_ cluster: LocalCluster, kvnode: String) {
+    self.init(cluster, kvnode: kvnode, connect: Dialing.client, monitor: TerminalMonitor())
+  }
+
+  /// Starts the nodes, and from now on uses TLS if they do.
+  mutating func start(_ nodes: [LocalCluster.Node]) async throws(CommandFailure) {
+    if let first = nodes.first { try Dialing.encrypt(asNodeWillIn: first.data) }
+    try await launch(nodes)
+  }
+
+  /// Until Ctrl-C, which stops what was started here.
+  /// - Parameter data: the directory, as the user names it.
+  func stayInForeground(of data: String) async throws {
+    var running = children
+    while !Interruption.isRequested, !running.isEmpty {
+      try? await Task.sleep(for: .milliseconds(100))
+      running.removeAll { node, process in
+        guard let ending = process.exitStatus() else { return false }
+        Terminal.complain(
+          "node \(node.file.id) ended with \(ending); start it again: kvctl cluster up --data "
+            + "\(data) --node \(node.file.id)")
+        return true
+      }
+    }
+    guard Interruption.isRequested else {
+      throw CommandFailure("no node that was started here runs any more")
+    }
+    // By their directories: one that was started again meanwhile is meant too.
+    let (ended, _) = try await ClusterShutdown(of: children.map(\.node.data)).finish()
+    Terminal.write("stopped \(ended) nodes\n", to: .error)
+  }
+}

@@ -1,0 +1,86 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import ClusterBootstrap
+internal import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
+
+/// How a new cluster is laid out.
+struct LayoutOptions: ParsableArguments {
+  @Option(help: "Nodes; default 3.")
+  var nodes: Int?
+  @Option(
+    help: ArgumentHelp(
+      "Client port of the first node; the next ones follow. Default 7381.", valueName: "port"))
+  var clientBase: UInt16?
+  @Option(
+    help: ArgumentHelp(
+      "Peer port of the first node; the next ones follow. Default 7391.", valueName: "port"))
+  var peerBase: UInt16?
+  @Option(help: "Address of all nodes; default 127.0.0.1.")
+  var host: String?
+  @Option(
+    help: ArgumentHelp(
+      "The virtual address, in loopback mode; none for none. Default 127.0.0.100:7379.",
+      valueName: "host:port"))
+  var vip: String?
+
+  func validate() throws {
+    let count = nodes ?? 3
+    guard (1...ClusterBootstrap.Limits.localNodes).contains(count) else {
+      throw ValidationError("--nodes must lie between 1 and \(ClusterBootstrap.Limits.localNodes).")
+    }
+    let clientBase = clientBase ?? Self.clientBase
+    let peerBase = peerBase ?? Self.peerBase
+    let room = UInt16.max - UInt16(count)
+    guard clientBase > 0, peerBase > 0, clientBase <= room, peerBase <= room else {
+      throw ValidationError("--client-base and --peer-base must be ports with room for all nodes.")
+    }
+    let distance = max(clientBase, peerBase) - min(clientBase, peerBase)
+    guard distance >= count else {
+      throw ValidationError("--client-base and --peer-base overlap: keep them \(count) apart.")
+    }
+    guard vip.map({ $0 == "none" || Endpoint($0) != nil }) ?? true else {
+      throw ValidationError("--vip must be host:port, or none.")
+    }
+  }
+
+  /// Whether nothing was said.
+  var isDefault: Bool {
+    nodes == nil && clientBase == nil && peerBase == nil && host == nil && vip == nil
+  }
+
+  private static let clientBase: UInt16 = 7381
+  private static let peerBase: UInt16 = 7391
+
+  /// The files of a new cluster.
+  var files: [NodeFile] {
+    let host = host ?? "127.0.0.1"
+    let vip = vip ?? "127.0.0.100:7379"
+    return (1...UInt16(nodes ?? 3)).map { number in
+      NodeFile(
+        id: UInt64(number),
+        client: HostPort(host: host, port: (clientBase ?? Self.clientBase) + number - 1),
+        peer: HostPort(host: host, port: (peerBase ?? Self.peerBase) + number - 1),
+        virtualAddress: vip == "none" ? nil : Endpoint(vip)?.hostPort)
+    }
+  }
+
+  /// A cluster keeps the layout that it was created with: throws when another one is asked for.
+  func refuseOther(than cluster: LocalCluster) throws(CommandFailure) {
+    guard let first = cluster.nodes.first?.file else { return }
+    let before = UInt16(clamping: first.id) - 1
+    let isOther: [(option: String, is: Bool)] = [
+      ("--nodes", nodes.map { $0 != cluster.nodes.count } ?? false),
+      ("--client-base", clientBase.map { $0 &+ before != first.client.port } ?? false),
+      ("--peer-base", peerBase.map { $0 &+ before != first.peer.port } ?? false),
+      ("--host", host.map { $0 != first.client.host } ?? false),
+      ("--vip", vip.map { Endpoint($0)?.hostPort != first.virtualAddress } ?? false),
+    ]
+    guard let option = isOther.first(where: \.is)?.option else { return }
+    throw CommandFailure(
+      "\(cluster.directory) is a cluster of \(cluster.nodes.count) at \(first.client), and stays "
+        + "one: leave \(option) out, or create it anew with --fresh, which deletes its data",
+      status: .usage)
+  }
+}

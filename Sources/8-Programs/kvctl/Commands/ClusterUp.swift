@@ -1,0 +1,161 @@
+internal import ArgumentParser
+internal import CProcess
+internal import Certificates
+internal import ClusterAdmin
+internal import ClusterBootstrap
+internal import KeyValueClient
+internal import NodeConfig
+
+struct ClusterUp: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "up", abstract: "Starts a cluster, creating it the first time.",
+    discussion: """
+      Stays in the foreground until Ctrl-C, which stops what it started; --detach returns once the \
+      cluster serves. Nothing restarts a node that died: --node K does. Output of node K: \
+      DIR/nK/kvnode.log.
+      """)
+
+  @OptionGroup var place: ClusterDirectory
+  @OptionGroup var layout: LayoutOptions
+  @Flag(
+    help: """
+      A new cluster encrypts its connections, and its users must sign in: the password of root is \
+      in DIR/root-password.
+      """)
+  var secure = false
+  @Flag(help: "Stop what runs there, delete all data, and create the cluster anew.")
+  var fresh = false
+  @Flag(help: "Return once the cluster serves.")
+  var detach = false
+  @Option(help: ArgumentHelp("Start only this node, and return.", valueName: "k"))
+  var node: UInt64?
+  @Flag(help: "With --node: on a directory without data, for a new member or a lost disk.")
+  var empty = false
+  @Option(
+    help: ArgumentHelp(
+      "The kvnode program; default: beside kvctl, else in PATH.", valueName: "path"))
+  var kvnode: String?
+
+  func validate() throws {
+    guard node == nil || !fresh else {
+      throw ValidationError("--node and --fresh exclude each other.")
+    }
+    guard node != nil || !empty else {
+      throw ValidationError("--empty says how to start the node that --node names.")
+    }
+  }
+
+  func run() async throws {
+    let program = try kvnode ?? Executable.find("kvnode")
+    Interruption.watch()
+    // A terminal that closes ends no cluster.
+    process_ignore_reload_signals()
+    let directory = try Paths.absolute(place.data)
+    if fresh {
+      _ = try await ClusterShutdown(of: LocalCluster.dataDirectories(directory)).finish()
+      // Before the data goes: it is of use yet where the new cluster could not be.
+      try await AddressCheck.beforeCreation(layout.files, connect: Dialing.client)
+      try DirectoryRemoval.remove(directory)
+    }
+    let cluster = try await existingOrNew(directory)
+    if let node, empty { return try await startEmpty(cluster.emptyNode(node), program) }
+    var start = ClusterStart(cluster, kvnode: program)
+    if let node { return try await startOne(cluster.node(node), &start) }
+    do {
+      try await start.start(cluster.nodes)
+      try await start.waitUntilServing()
+    } catch {
+      // What was started for a cluster that does not serve is of no use to anybody.
+      await start.undo()
+      throw error
+    }
+    try greet(cluster, RootPassword(in: directory).hint)
+    guard !start.children.isEmpty else {
+      Terminal.write("every node ran already\n", to: .error)
+      return
+    }
+    if !detach { try await start.stayInForeground(of: place.data) }
+  }
+
+  private func existingOrNew(_ directory: String) async throws(CommandFailure) -> LocalCluster {
+    try ClusterCreation.finishInterrupted(directory)
+    let cluster = try LocalCluster(directory: directory)
+    guard cluster.nodes.isEmpty else {
+      try layout.refuseOther(than: cluster)
+      guard !secure || RootPassword(in: directory).exists else {
+        throw CommandFailure(
+          "\(directory) was not made so: start it without --secure; kvctl cluster secure "
+            + "--data \(place.data) encrypts it, kvctl auth enable closes it", status: .usage)
+      }
+      return cluster
+    }
+    guard node == nil else {
+      throw CommandFailure(
+        "\(directory) holds no cluster: start it without --node first", status: .usage)
+    }
+    let creation = ClusterCreation(
+      directory: directory, nodes: layout.files, authority: secure ? try .made() : nil,
+      authentication: secure ? .generatedPassword : .disabled)
+    try creation.checkIsFree()
+    try await AddressCheck.beforeCreation(creation.nodes, connect: Dialing.client)
+    try creation.run()
+    return try LocalCluster(directory: directory)
+  }
+
+  private func startOne(_ node: LocalCluster.Node, _ start: inout ClusterStart) async throws {
+    try refuseRunning(node)
+    try await start.start([node])
+    let hasLeader = try await start.waitUntilJoined(node)
+    var printer = Printer()
+    try printer.line(
+      hasLeader
+        ? "node \(node.file.id) is back at \(node.file.client)"
+        : "node \(node.file.id) runs at \(node.file.client) and finds no leader: start the others")
+    try printer.flush()
+  }
+
+  private func refuseRunning(_ node: LocalCluster.Node) throws(CommandFailure) {
+    guard let process = try node.process() else { return }
+    throw CommandFailure("node \(node.file.id) runs already, as process \(process.pid)")
+  }
+
+  private func startEmpty(_ node: LocalCluster.Node, _ program: String) async throws {
+    try refuseRunning(node)
+    // Read anew: it is one of the cluster's nodes now.
+    let cluster = try LocalCluster(directory: try Paths.absolute(place.data))
+    var start = ClusterStart(cluster, kvnode: program)
+    try await start.start([node])
+    try await start.waitUntilWaiting(node)
+    let file = node.file
+    var printer = Printer()
+    for line in [
+      "node \(file.id) waits on an empty disk at \(file.client)", "",
+      "  a member that lost its disk is filled without a word; a new one is taken in by",
+      "  kvctl member add \(file.id) --peer \(file.peer) --client \(file.client)", "",
+    ] { try printer.line(line) }
+    try printer.flush()
+  }
+
+  private func greet(_ cluster: LocalCluster, _ hint: [String]) throws(OutputFault) {
+    let entry = cluster.endpoints[0]
+    let data = place.data == ClusterDirectory.defaultData ? "" : " --data \(place.data)"
+    let usual = Endpoint.localCluster.starts(with: cluster.endpoints)
+    let option =
+      usual ? "" : " --endpoints \(cluster.endpoints.map(\.description).joined(separator: ","))"
+    let authority = CertificateFolder(in: cluster.nodes[0].data).authorityFile
+    let user = hint.isEmpty ? "" : " -u root"
+    let curl =
+      Dialing.isEncrypted ? "curl\(user) --cacert \(authority) https://" : "curl http://"
+    var printer = Printer()
+    for line in [
+      "the cluster serves at \(entry)", "",
+    ] + hint + [
+      "  kvctl put\(option) greeting hello",
+      "  kvctl get\(option) greeting",
+      "  kvctl status\(option)",
+      "  \(curl)\(entry)/v1/kv/greeting",
+      "  kvctl cluster down\(data)", "",
+    ] { try printer.line(line) }
+    try printer.flush()
+  }
+}

@@ -1,0 +1,51 @@
+internal import ArgumentParser
+internal import CProcess
+internal import ClientProtocol
+internal import KeyValueClient
+
+struct DebugCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "debug", abstract: "Prints what a bug report needs, without keys or values.",
+    discussion: """
+      Versions, addresses, states, limits and metrics of every node that answers, as text: read it \
+      before you send it. kvctl debug > report.txt
+      """)
+
+  @OptionGroup var connection: ConnectionOptions
+
+  private static let paths = [
+    "/v1/status", "/v1/cluster/members", "/v1/cluster/limits", "/v1/vip", "/v1/vip/history",
+    "/metrics",
+  ]
+
+  func run() async throws {
+    let timeout = min(connection.timeout.duration, .seconds(2))
+    let view = try await ClusterView.gather(connection.resolved(), timeout: timeout)
+    var printer = Printer()
+    try printer.line("kvctl \(String(cString: process_version()))\n")
+    for line in StatusScreen(status: view.status).lines { try printer.line(line) }
+    try section("/v1/cluster", view.document, &printer)
+    for endpoint in await view.endpoints(within: timeout) {
+      let client = KeyValueClient(
+        ClientConfiguration(toward: [endpoint], deadline: timeout, replyTimeout: timeout))
+      defer { client.close() }
+      for path in Self.paths {
+        let text: [UInt8]
+        do throws(ClientError) {
+          text = try await client.document(path)
+        } catch {
+          text = Terminal.rendered(error.message)
+        }
+        try section("\(endpoint)\(path)", text, &printer)
+      }
+    }
+    try printer.flush()
+  }
+
+  private func section(
+    _ title: String, _ text: [UInt8], _ printer: inout Printer
+  ) throws(OutputFault) {
+    try printer.line("\n== \(title)")
+    try printer.line(text)
+  }
+}

@@ -1,0 +1,75 @@
+internal import ArgumentParser
+internal import DataTransfer
+internal import KeyValueClient
+
+struct ImportCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "import", abstract: "Writes what export printed, or copies an etcd.",
+    discussion: """
+      From a file it does what load does, for NDJSON unless --format says otherwise.
+
+      --from-etcd copies every key of an etcd, with its lease. With --follow it goes on with what \
+      changes there, until Ctrl-C: stop the clients, then this, and start them here. Keys that are \
+      only here stay. Revisions go on far above etcd's, which ends the history that is here.
+      """)
+
+  @Option(
+    help: ArgumentHelp("Copy the keys of this etcd, 3.4 or newer.", valueName: "host:port"))
+  var fromEtcd: String?
+  @Flag(help: "Go on with every change there, until Ctrl-C.")
+  var follow = false
+  @Option(help: ArgumentHelp("Who has signed etcd's certificate.", valueName: "file"))
+  var etcdCacert: String?
+  @Option(help: ArgumentHelp("The certificate to show to etcd.", valueName: "file"))
+  var etcdCert: String?
+  @Option(help: ArgumentHelp("The key to it.", valueName: "file"))
+  var etcdKey: String?
+  @OptionGroup var load: LoadCommand
+
+  func validate() throws {
+    guard let fromEtcd else {
+      guard !follow else { throw ValidationError("--follow goes with --from-etcd.") }
+      guard (etcdCacert ?? etcdCert ?? etcdKey) == nil else {
+        throw ValidationError("--etcd-cacert, --etcd-cert and --etcd-key go with --from-etcd.")
+      }
+      return
+    }
+    guard (etcdCert == nil) == (etcdKey == nil) else {
+      throw ValidationError("--etcd-cert and --etcd-key belong together: give both.")
+    }
+    guard Endpoint(fromEtcd) != nil else {
+      throw ValidationError("--from-etcd takes an address and a port, as 10.0.0.1:2379.")
+    }
+    guard load.file == "-" else { throw ValidationError("A file or --from-etcd, not both.") }
+  }
+
+  func run() async throws {
+    guard let endpoint = fromEtcd.flatMap({ Endpoint($0) }) else {
+      var load = load
+      load.format = load.format ?? .ndjson
+      return try await load.run()
+    }
+    let places = try load.access.resolve(load.endpoints)
+    guard !places.contains(endpoint) else {
+      throw CommandFailure("\(endpoint) is the cluster that the keys go to", status: .usage)
+    }
+    let client = KeyValueClient(
+      ClientConfiguration(toward: places, deadline: load.timeout.duration))
+    // It answers, before anything is asked of the other one.
+    _ = try await client.status()
+    var source = endpoint
+    if etcdCacert != nil || etcdCert != nil { source.isSecure = true }
+    let encryption = ClientEncryption(
+      authority: try etcdCacert.map(Dialing.text), certificate: try etcdCert.map(Dialing.text),
+      key: try etcdKey.map(Dialing.text))
+    let work = try await EtcdImport(
+      from: source, encryption: encryption, to: client, escaping: .standard,
+      monitor: TerminalMonitor())
+    Interruption.watch()
+    try await work.run(following: follow) { line in
+      var printer = Printer()
+      try printer.line(line)
+      try printer.flush()
+    }
+  }
+}

@@ -1,0 +1,70 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import KeyValueClient
+internal import RaftTypes
+
+struct MemberAddress: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "address", abstract: "Tells the cluster that a member has other addresses.",
+    discussion: """
+      The member keeps its data and its vote. Set listen.peer and listen.client in its node.yaml \
+      and start it there, before this command or after it. Several members move one after the \
+      other. When so many have moved that there is no leader: kvctl recover address.
+      """)
+
+  @Argument(help: "The member.") var id: UInt64
+  @OptionGroup var addresses: MemberAddresses
+  @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
+
+  /// How long the members are given to reach the one that has moved.
+  private static let patience: Duration = .seconds(5)
+
+  func run() async throws {
+    let client = try connection.client()
+    try await refuseStranger(client)
+    try await client.moveMember(
+      NodeID(id), peerAddress: addresses.peer, clientAddress: addresses.client)
+    let isReached = await isReached(client)
+    if output.format == .json {
+      let (membership, document) = try await client.membersDocument()
+      return try MemberReport(membership: membership, document: document).print(as: .json)
+    }
+    var printer = Printer()
+    try printer.line(
+      isReached
+        ? "node \(id) is looked for at \(addresses.peer) now, and answers"
+        : "node \(id) is looked for at \(addresses.peer) now, and does not answer yet: start it "
+          + "there, with listen.peer and listen.client as given here")
+    try printer.flush()
+  }
+
+  /// Somebody else at the new address means that it is mistyped. Nobody at all may be on the way.
+  private func refuseStranger(_ client: KeyValueClient) async throws {
+    guard let endpoint = Endpoint(addresses.client), Endpoint(addresses.peer) != nil else {
+      throw CommandFailure("--peer and --client must be host:port", status: .usage)
+    }
+    let there = KeyValueClient(
+      ClientConfiguration(toward: [endpoint], deadline: .seconds(1), replyTimeout: .seconds(1)))
+    defer { there.close() }
+    guard let found = try? await there.node() else { return }
+    if let refusal = Admission.rejection(
+      found, wanted: NodeID(id), in: try await client.status().cluster)
+    {
+      throw CommandFailure(refusal)
+    }
+  }
+
+  private func isReached(_ client: KeyValueClient) async -> Bool {
+    let end = ContinuousClock.now + Self.patience
+    while ContinuousClock.now < end {
+      if let node = try? await client.status().nodes.first(where: { $0.id == NodeID(id) }),
+        node.reachable
+      {
+        return true
+      }
+      try? await Task.sleep(for: .milliseconds(200))
+    }
+    return false
+  }
+}

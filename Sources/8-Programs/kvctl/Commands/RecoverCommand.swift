@@ -1,0 +1,118 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import KeyValueStore
+internal import RaftTypes
+
+struct RecoverCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "recover",
+    abstract: "Makes a cluster of the disks that are left, when a majority is lost for good.",
+    discussion: """
+      Stop all nodes that are left, and name their data directories; on several machines, copy \
+      them to one. A node whose disk comes back later belongs to the old epoch and is refused: \
+      wipe it and add it again. docs/RECOVERY.md tells the whole procedure.
+      """,
+    subcommands: [Plan.self, Apply.self, RecoverAddress.self])
+
+  /// The directories that are left.
+  struct Subject: ParsableArguments {
+    @Argument(
+      help: ArgumentHelp("Data directories of nodes that are stopped: DIR/nK.", valueName: "dir"))
+    var directories: [String]
+
+    func validate() throws {
+      let names = try directories.map { try Paths.absolute($0) }
+      guard Set(names).count == names.count else {
+        throw ValidationError("a directory is named twice.")
+      }
+    }
+  }
+
+  struct Plan: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Says what would be kept, and what may be lost. Changes nothing.")
+
+    @OptionGroup var subject: Subject
+    @OptionGroup var output: OutputOptions
+
+    func run() throws {
+      for directory in subject.directories { try StoppedNodes.checkIsIdle(directory) }
+      let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
+      let state = try ReplayedState(plan)
+      var printer = Printer()
+      switch output.format {
+      case .json: try printer.line(plan.document(state))
+      case .simple, .table: for line in plan.lines(state) { try printer.line(line) }
+      }
+      try printer.flush()
+    }
+  }
+
+  struct Apply: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Writes what the plan keeps into the directories, as a new epoch of the cluster.",
+      discussion: """
+        What a directory held goes to its folder before-epoch-N; nothing is deleted. The command \
+        may be interrupted and repeated. Afterwards start the nodes as usual.
+        """)
+
+    @OptionGroup var subject: Subject
+    @Option(
+      help: ArgumentHelp(
+        "Go on with these nodes only; default: all whose directories are named.",
+        valueName: "id,…"))
+    var keepNode: String?
+    @Flag(help: "Do not ask.")
+    var yes = false
+    @Flag(help: "Go on although the disks are a majority, which needs no recovery.")
+    var despiteQuorum = false
+
+    func run() throws {
+      let kept = try NodeList.parse(keepNode, option: "--keep-node")
+      let locks = try subject.directories.map(StoppedNodes.lock)
+      defer { withExtendedLifetime(locks) {} }
+      let places = try subject.directories.map(PreparedEpoch.Directory.init(reading:))
+      var printer = Printer()
+      switch try PreparedEpoch.decide(places) {
+      case .finish(let directories):
+        try directories.forEach(RecoveryApplication.finish)
+        try printer.line("finished what an earlier apply began in \(directories.count) directories")
+      case .anew:
+        let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
+        let state = try ReplayedState(plan)
+        let application = try RecoveryApplication(plan, state, keeping: kept)
+        for line in plan.lines(state, withNext: false) { try printer.line(line) }
+        try printer.flush()
+        try refuseNeedless(plan)
+        try confirm(application)
+        try application.run()
+        let voters = application.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
+        try printer.line("wrote epoch \(plan.nextCluster.epoch); its voters: \(voters)")
+        try printer.line("revisions  go on after \(application.state.revision.number)")
+      }
+      try printer.line(
+        "next       start these nodes; wipe the others and add them: kvctl member add")
+      try printer.flush()
+    }
+
+    private func refuseNeedless(_ plan: RecoveryPlan) throws(CommandFailure) {
+      guard plan.hasQuorum, !despiteQuorum else { return }
+      throw CommandFailure(
+        "these disks are a majority of the voters: start their nodes instead, nothing is lost "
+          + "then, and if their machines have other addresses now, see kvctl recover address; "
+          + "--despite-quorum goes on nevertheless; nothing was changed")
+    }
+
+    private func confirm(_ application: RecoveryApplication) throws(CommandFailure) {
+      guard !yes else { return }
+      guard Terminal.canAsk else {
+        throw CommandFailure(
+          "there is nobody to ask: look at the plan, then repeat with --yes; nothing was changed",
+          status: .usage)
+      }
+      let epoch = application.plan.nextCluster.epoch
+      try Terminal.ask("\nThis begins epoch \(epoch).", toType: "\(epoch)")
+    }
+  }
+}

@@ -1,0 +1,104 @@
+internal import ArgumentParser
+internal import Backups
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import DataTransfer
+internal import KeyValueStore
+
+struct RestoreCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "restore", abstract: "Restores to a point in time from a backup directory.",
+    discussion: """
+      Makes the state of that second, checks it, and says what it holds. --file saves it as a \
+      snapshot, of which kvctl snapshot restore makes a cluster. --prefix makes keys of a cluster \
+      that runs what they were then, as revert does: newer ones are deleted.
+      """)
+
+  @Argument(help: "What a node's backup.to names, or a copy of it.")
+  var directory: String
+  @Option(
+    help: ArgumentHelp(
+      "'10 minutes ago', 14:05, '2026-12-01 14:05:30'; default: the newest.", valueName: "time"),
+    transform: PointInTime.option)
+  var at: PointInTime?
+  @Option(help: "Save the state as this snapshot; - is standard output.")
+  var file: String?
+  @Option(help: "Put back the keys with this prefix; every key is \"\" --all.")
+  var prefix: KeyText?
+  @Flag(help: "The prefix may be empty: every key there is.")
+  var all = false
+  @Flag(help: "With --prefix: only print what would be done.")
+  var dryRun = false
+  @OptionGroup var connection: ConnectionOptions
+
+  func validate() throws {
+    guard file == nil || prefix == nil else {
+      throw ValidationError("--file or --prefix, not both.")
+    }
+    guard prefix != nil || !(all || dryRun) else {
+      throw ValidationError("--all and --dry-run go with --prefix.")
+    }
+    guard all || dryRun || prefix?.bytes.isEmpty != true else {
+      throw ValidationError("That is every key of the cluster: add --all to restore them all.")
+    }
+  }
+
+  func run() async throws {
+    let destination = try file.map { path throws(CommandFailure) in try Destination(path) }
+    if let destination, let path = destination.path, FileKind.of(path) != .nothing {
+      throw CommandFailure("\(destination.name) exists: name a new file", status: .usage)
+    }
+    guard let destination else { return try await checkOrPutBack() }
+    let (target, summary) = try await write(to: destination)
+    _ = try target.finish()
+    let name = destination.path == nil ? "FILE" : destination.name
+    try destination.report([
+      summary, "saved; next: kvctl snapshot restore \(name) --data DIR --members …",
+    ])
+  }
+
+  private func checkOrPutBack() async throws {
+    let store = try await completeState().store
+    var lines = [summary(of: store)]
+    if let prefix {
+      lines.append(try await putBack(.prefix(prefix.bytes), from: store))
+    } else {
+      lines.append("nothing was changed: --file saves this state, --prefix puts keys back")
+    }
+    var printer = Printer()
+    for line in lines where !dryRun { try printer.line(line) }
+    try printer.flush()
+  }
+
+  /// A function of its own, so that the state is freed before the file is decoded again.
+  private func write(to destination: Destination) async throws -> (SnapshotTarget, String) {
+    let state = try await completeState()
+    let target = try SnapshotTarget(
+      destination, holding: state.store.view(), state.descriptor, monitor: TerminalMonitor())
+    return (target, summary(of: state.store))
+  }
+
+  private func summary(of store: Store) -> String {
+    "\(Figures.counted(store.statistics.keys, "key")) at revision \(store.revision.number), "
+      + "hash \(Figures.hash(store.stateHash)), as of \(store.appliedTime.utc)"
+  }
+
+  private func completeState() async throws -> BackupDirectory.State {
+    try await BackupDirectory(directory, at: at?.time, monitor: TerminalMonitor())
+      .state(overwritesKeys: prefix != nil)
+  }
+
+  private func putBack(_ range: KeyRange, from store: Store) async throws -> String {
+    var query = RangeQuery(range: range, limit: 1000)
+    var page: ArraySlice<KeyValue> = []
+    var work = Reversion(try connection.client(), isDryRun: dryRun)
+    try await work.run(range) {
+      if page.isEmpty {
+        page = try store.read(query).items[...]
+        query.after = page.last?.key
+      }
+      return page.popFirst()
+    }
+    return work.summary
+  }
+}

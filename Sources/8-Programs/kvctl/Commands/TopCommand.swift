@@ -1,0 +1,49 @@
+internal import ArgumentParser
+internal import ClientProtocol
+
+struct TopCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "top", abstract: "Shows the cluster live, until Ctrl-C.",
+    discussion: "What status shows, and the writes a second. A browser shows more, at any node.")
+
+  @Option(help: ArgumentHelp("Look again after this long.", valueName: "time"))
+  var interval = TimeText(.seconds(1))
+  @OptionGroup var connection: ConnectionOptions
+
+  func validate() throws {
+    guard interval.duration >= .milliseconds(100) else {
+      throw ValidationError("--interval must be 100ms or more.")
+    }
+  }
+
+  func run() async throws {
+    let endpoints = try connection.resolved()
+    Interruption.watch()
+    var before: (revision: UInt64, at: ContinuousClock.Instant)?
+    while !Interruption.isRequested {
+      var lines: [String]
+      do throws(CommandFailure) {
+        let status = try await ClusterView.gather(endpoints, timeout: .seconds(1)).status
+        let now = ContinuousClock.now
+        let revision = status.revision.number
+        lines = StatusScreen(status: status).lines
+        if let before, revision >= before.revision {
+          let rate = Double(revision - before.revision) / ((now - before.at) / .seconds(1))
+          lines.insert("writes   \(Figures.grouped(Int(rate.rounded()))) /s", at: 3)
+        }
+        before = (revision, now)
+      } catch {
+        // It may come back, if it was there.
+        guard before != nil else { throw error }
+        lines = [Terminal.styled(error.message, .red)]
+      }
+      var printer = Printer()
+      try printer.screen(lines)
+      try printer.flush()
+      let end = ContinuousClock.now + interval.duration
+      while ContinuousClock.now < end, !Interruption.isRequested {
+        try? await Task.sleep(for: min(.milliseconds(100), interval.duration))
+      }
+    }
+  }
+}

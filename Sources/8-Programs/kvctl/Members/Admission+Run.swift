@@ -1,0 +1,24 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import KeyValueClient
+internal import NodeConfig
+internal import RaftTypes
+
+extension Admission {
+  func run(
+    _ connection: ConnectionOptions, _ waiting: WaitingOptions, _ format: OutputFormat
+  ) async throws {
+    let found = try await identify(within: connection.timeout.duration, connect: Dialing.client)
+    let client = try connection.client()
+    try await add(found, to: client)
+    try await waiting.arrive(node, as: aim == .learner ? .learner : .voter, client, format)
+  }
+
+  /// Makes this machine's new node a voter.
+  static func admit(_ file: NodeFile, _ connection: ConnectionOptions) async throws {
+    try await Admission(
+      node: NodeID(file.id), peer: "\(file.peer)", client: "\(file.client)", aim: .voter
+    ).run(connection, WaitingOptions.parse([]), .simple)
+  }
+}

@@ -1,0 +1,151 @@
+internal import ArgumentParser
+internal import BinaryCodec
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import Determinism
+internal import KeyValueClient
+internal import NetworkTypes
+
+/// Where the cluster is and how long to try: common to every command that talks to it.
+struct ConnectionOptions: ParsableArguments {
+  @Option(
+    help: ArgumentHelp(
+      "Where to connect, in order of preference, separated by commas.",
+      discussion: """
+        Default: $QUOIN_ENDPOINTS, else the local cluster: 127.0.0.100:7379, then 127.0.0.1:7381 \
+        to 7383; where nobody listens there, this machine's node at the usual port, 7379.
+        """, valueName: "host:port,…"))
+  var endpoints: String?
+
+  @Option(help: ArgumentHelp("Give up after this long: 500ms, 5s, 1m.", valueName: "time"))
+  var timeout: TimeText = TimeText(.seconds(5))
+
+  @OptionGroup var access: AccessOptions
+
+  func resolved() throws(CommandFailure) -> [Endpoint] { try access.resolve(endpoints) }
+
+  /// The endpoints given, or found in the environment, or those of this machine.
+  static func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
+    let sockets = ListeningSocket.all()
+    let named = try named(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
+    let found = named ?? Self.usual(sockets)
+    Dialing.encrypt(asNodesAt: found, sockets)
+    if found.contains(where: \.isSecure), !Dialing.isEncrypted {
+      Dialing.encrypt(ClientCertificates(ClientEncryption()))
+    }
+    return Dialing.secured(found)
+  }
+
+  private static func named(_ text: String?) throws(CommandFailure) -> [Endpoint]? {
+    guard let text, !text.isEmpty else { return nil }
+    var found: [Endpoint] = []
+    for part in text.split(separator: ",") {
+      let trimmed = part.drop { $0 == " " }
+      guard let endpoint = Endpoint(trimmed) else {
+        throw CommandFailure("'\(trimmed)' is no endpoint: write host:port", status: .usage)
+      }
+      found.append(endpoint)
+    }
+    guard !found.isEmpty else { throw CommandFailure("no endpoint given", status: .usage) }
+    return found
+  }
+
+  /// Where this machine's cluster is asked when nobody said. Never two clusters in one list: while
+  /// the first has no leader, a write would go to the second.
+  static func usual(_ sockets: [ListeningSocket]) -> [Endpoint] {
+    let isLocal = Endpoint.localCluster.contains { endpoint in
+      sockets.contains { socket in
+        let isNode = socket.address.isUnspecified && socket.port != 7379
+        return socket.port == endpoint.port
+          && (isNode || socket.address == IPAddress(endpoint.host))
+      }
+    }
+    guard !isLocal else { return Endpoint.localCluster }
+    // Of the loopback range only its first: others are the addresses of local clusters.
+    let first = IPAddress("127.0.0.1")
+    let places = sockets.filter { $0.port == 7379 }.map(\.address).filter {
+      !$0.isLoopback || $0 == first || $0.family == .v6
+    }
+    let installed = places.map { address in
+      Endpoint(host: address.isUnspecified ? "127.0.0.1" : "\(address)", port: 7379)
+    }
+    return installed.isEmpty ? Endpoint.localCluster : installed
+  }
+
+  func configuration() throws(CommandFailure) -> ClientConfiguration {
+    var configuration = ClientConfiguration(toward: try resolved(), deadline: timeout.duration)
+    configuration.onOutage = { error in
+      Terminal.complain(error.map { "retrying: \($0.message)" } ?? "the cluster responds again")
+    }
+    return configuration
+  }
+
+  func client() throws(CommandFailure) -> KeyValueClient { KeyValueClient(try configuration()) }
+}
+
+/// A length of time as people write it.
+struct TimeText: ExpressibleByArgument, CustomStringConvertible, Sendable {
+  let duration: Duration
+
+  init(_ duration: Duration) { self.duration = duration }
+
+  init?(argument: String) {
+    let text = DurationText(argument)
+    guard let number = text.real, number > 0, number < 1e6 else { return nil }
+    duration = .microseconds(Int64(number * 1000) * Int64((text.unit ?? .seconds).rawValue))
+  }
+
+  var description: String {
+    let milliseconds = duration / .milliseconds(1)
+    return milliseconds < 1000 ? "\(Int(milliseconds))ms" : "\(Int(milliseconds / 1000))s"
+  }
+}
+
+/// A time that may be none at all.
+struct WaitText: ExpressibleByArgument, Sendable {
+  let duration: Duration
+
+  init?(argument: String) {
+    if DurationText(argument).number.elementsEqual("0".utf8) {
+      duration = .zero
+    } else {
+      guard let time = TimeText(argument: argument) else { return nil }
+      duration = time.duration
+    }
+  }
+}
+
+enum OutputFormat: String, ExpressibleByArgument, CaseIterable, Sendable {
+  case simple, json, table
+}
+
+struct OutputOptions: ParsableArguments {
+  @Option(
+    name: [.customShort("o"), .customLong("output")],
+    help: "simple: bare values, one a line; json: one document; table: columns for people.")
+  var format: OutputFormat = .simple
+}
+
+/// A key as given on the command line, its escapes resolved.
+struct KeyText: ExpressibleByArgument, CustomStringConvertible, Sendable {
+  let bytes: Bytes
+
+  init(bytes: Bytes) { self.bytes = bytes }
+
+  init?(argument: String) {
+    guard let bytes = try? EscapedText.parse(Array(argument.utf8)[...]) else { return nil }
+    self.bytes = bytes
+  }
+
+  var description: String { EscapedText.string(bytes) }
+}
+
+/// A lock, and whose turn it is.
+struct LockText: ExpressibleByArgument, Sendable {
+  let proof: LockGuard
+
+  init?(argument: String) {
+    guard let proof = LockGuard(headerText: argument) else { return nil }
+    self.proof = proof
+  }
+}

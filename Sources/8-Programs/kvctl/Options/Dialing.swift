@@ -1,0 +1,101 @@
+internal import Certificates
+internal import ClusterAdmin
+internal import FoundationEssentials
+internal import Glibc
+internal import KeyValueClient
+internal import NetworkTypes
+internal import Synchronization
+
+/// How this process encrypts what it asks a cluster, wherever the question begins: nodes name each
+/// other without saying so.
+enum Dialing {
+  /// Nil: connections are plain.
+  private static let encryption = Mutex<ClientCertificates?>(nil)
+
+  static var isEncrypted: Bool { encryption.withLock { $0 != nil } }
+
+  static func encrypt(_ chosen: ClientCertificates) { encryption.withLock { $0 = chosen } }
+
+  /// What a benchmark needs, which has its own connections.
+  static var transport: Encryption { Encryption(following: { settings }) }
+
+  static var settings: ClientEncryption {
+    encryption.withLock { $0 }?.current() ?? ClientEncryption()
+  }
+
+  static let client = ClientFactory { endpoint, deadline in
+    KeyValueClient(ClientConfiguration(toward: [endpoint], deadline: deadline))
+  }
+
+  /// The same endpoints, encrypted if this process encrypts.
+  static func secured(_ endpoints: [Endpoint]) -> [Endpoint] {
+    guard isEncrypted else { return endpoints }
+    return endpoints.map { endpoint in
+      var copy = endpoint
+      copy.isSecure = true
+      return copy
+    }
+  }
+
+  /// Encrypts as the files say; does nothing without any.
+  static func encrypt(
+    authority: String?, certificate: String?, key: String?
+  ) throws(CommandFailure) {
+    guard authority != nil || certificate != nil || key != nil else { return }
+    encrypt(try ClientCertificates(authority: authority, certificate: certificate, key: key))
+  }
+
+  static func text(_ path: String) throws(CommandFailure) -> String {
+    var input = try TextInput(path)
+    return String(decoding: try input.readAll(limit: 1 << 20), as: UTF8.self)
+  }
+
+  /// Encrypts as a node on this machine does, if one of these endpoints is its own: whoever may
+  /// read its directory needs to say nothing.
+  static func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
+    guard !isEncrypted else { return }
+    let inodes = sockets.filter { socket in
+      endpoints.contains { endpoint in
+        guard let place = IPAddress(endpoint.host), socket.port == endpoint.port else {
+          return false
+        }
+        // A wildcard serves other machines' addresses in name only.
+        return socket.address == place
+          || endpoint.isOfThisMachine && socket.serves(place, endpoint.port)
+      }
+    }.map(\.inode)
+    guard !inodes.isEmpty, let data = PortOwner.kvnode(of: inodes) else { return }
+    encrypt(asNodeIn: data)
+  }
+
+  /// The same for the node whose data is there, and which runs.
+  static func encrypt(asNodeIn data: String) {
+    let folder = CertificateFolder(in: data)
+    guard !isEncrypted, let modes = try? folder.applied().modes, modes.clients != .off,
+      let found = try? ClientCertificates(of: folder, at: Date())
+    else { return }
+    encrypt(found)
+  }
+
+  /// The same for a node that is about to start.
+  static func encrypt(asNodeWillIn data: String) throws(CommandFailure) {
+    let folder = CertificateFolder(in: data)
+    do {
+      guard !isEncrypted, try folder.wanted().clients != .off else { return }
+      encrypt(try ClientCertificates(of: folder, at: Date()))
+    } catch {
+      throw CommandFailure("\(error)")
+    }
+  }
+}
+
+extension ClientConfiguration {
+  /// As this process encrypts.
+  init(
+    toward endpoints: [Endpoint], deadline: Duration, replyTimeout: Duration = .seconds(2)
+  ) {
+    self.init(
+      endpoints: Dialing.secured(endpoints), deadline: deadline, replyTimeout: replyTimeout)
+    encryptionSource = { Dialing.settings }
+  }
+}

@@ -1,0 +1,95 @@
+internal import Glibc
+internal import LineOutput
+
+/// Standard output and standard error, and what they are connected to.
+///
+/// Text may come from users and servers, so its control characters are escaped when it is written.
+enum Terminal {
+  enum Stream: Int32 {
+    case output = 1
+    case error = 2
+
+    var isTerminal: Bool { isatty(rawValue) == 1 }
+  }
+
+  /// Colour only for people: on a terminal, unless `NO_COLOR` is set (no-color.org).
+  static let hasColour = Stream.output.isTerminal && getenv("NO_COLOR") == nil
+
+  enum Style: String {
+    case bold = "1"
+    case dim = "2"
+    case red = "31"
+    case green = "32"
+    case yellow = "33"
+  }
+
+  /// Stands for ESC in styled text until it is written. It is random, so data cannot imitate it.
+  private static let styleMarker = "\u{1b}\(UInt64.random(in: 1 << 63 ... .max))"
+
+  /// `text` as one line in a style, for `write` or a `Printer`. Styles do not nest.
+  static func styled(_ text: String, _ style: Style, hasColour: Bool = hasColour) -> String {
+    let line = ControlCharacters.escape(text)
+    return hasColour ? "\(styleMarker)[\(style.rawValue)m\(line)\(styleMarker)[0m" : line
+  }
+
+  /// The bytes to write for `text`. The only controls left are line feeds, tabs and `styled`'s.
+  static func rendered(_ text: String) -> [UInt8] {
+    let escape: UInt8 = 0x1b
+    guard text.utf8.contains(escape) else {
+      return ControlCharacters.escape(text.utf8, keepingLayout: true)
+    }
+    let parts = Array(text.utf8).split(
+      separator: Array(styleMarker.utf8), omittingEmptySubsequences: false)
+    return Array(
+      parts.map { ControlCharacters.escape($0, keepingLayout: true) }.joined(separator: [escape]))
+  }
+
+  /// Writes all of `bytes`, or returns the error number. The caller has made them safe.
+  @discardableResult
+  static func write(unescaped bytes: [UInt8], to stream: Stream) -> CInt? {
+    var rest = bytes[...]
+    while !rest.isEmpty {
+      let written = rest.withUnsafeBytes { Glibc.write(stream.rawValue, $0.baseAddress, $0.count) }
+      if written < 0 {
+        if errno == EINTR { continue }
+        return errno
+      }
+      rest = rest.dropFirst(written)
+    }
+    return nil
+  }
+
+  @discardableResult
+  static func write(_ text: String, to stream: Stream) -> CInt? {
+    write(unescaped: rendered(text), to: stream)
+  }
+
+  /// Replaces the line that the cursor of a terminal is in.
+  static func replaceLine(with text: String, on stream: Stream) {
+    write(unescaped: Array("\r\u{1b}[K\(ControlCharacters.escape(text))".utf8), to: stream)
+  }
+
+  /// One line on standard error; line ends inside the message become spaces.
+  static func complain(_ message: String) {
+    let line = String(message.map { $0.isNewline ? " " : $0 })
+    write("kvctl: \(ControlCharacters.escape(line))\n", to: .error)
+  }
+
+  /// Whether somebody can answer a question.
+  static var canAsk: Bool { isatty(STDIN_FILENO) == 1 }
+
+  /// Throws unless whoever sits at the terminal types `word`.
+  static func ask(_ question: String, toType word: String) throws(CommandFailure) {
+    write("\(question) Type \(word) to go on: ", to: .error)
+    guard readLine()?.filter({ $0 != " " }) == word else {
+      throw CommandFailure("nothing was changed")
+    }
+  }
+
+  /// Columns of the terminal behind a stream; nil when it is none.
+  static func columns(of stream: Stream) -> Int? {
+    var size = winsize()
+    guard ioctl(stream.rawValue, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return nil }
+    return Int(size.ws_col)
+  }
+}

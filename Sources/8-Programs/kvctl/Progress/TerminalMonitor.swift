@@ -1,0 +1,31 @@
+internal import Synchronization
+
+/// Shows an operation's progress and warnings on standard error, and passes Ctrl-C on to it.
+final class TerminalMonitor: ProgressMonitor {
+  private let bar = Mutex(ProgressBar())
+
+  var isInterrupted: Bool { Interruption.isRequested }
+
+  func update(share: Double?, _ text: @autoclosure () -> String) {
+    bar.withLock { $0.update(share: share, text()) }
+  }
+
+  func clear() { bar.withLock { $0.clear() } }
+
+  func warn(_ message: String) {
+    clear()
+    Terminal.complain(message)
+  }
+
+  func stopPolling() { Interruption.stopWatching() }
+}
+
+extension InputFile {
+  init(_ path: String) throws(CommandFailure) { try self.init(path, monitor: TerminalMonitor()) }
+}
+
+extension TextInput {
+  init(_ path: String, encoding: TextEncoding? = nil) throws(CommandFailure) {
+    try self.init(path, encoding: encoding, monitor: TerminalMonitor())
+  }
+}

@@ -1,0 +1,116 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import JSONText
+internal import KeyValueClient
+
+struct SnapshotSave: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "save", abstract: "Has the leader write a snapshot now, and downloads it.",
+    discussion: """
+      Every node cuts its state at the same entry. The download is verified as by snapshot \
+      verify, which takes as much memory as a node; until then it is FILE.partial. A pipe or a \
+      device gets the snapshot once it is verified, from a temporary file in $TMPDIR. Should the \
+      leader fail meanwhile, the download goes on at another node. Without FILE the snapshot \
+      stays where it is, under snapshots/ of the nodes' data directories.
+      """)
+
+  @Argument(help: "Where to save it; - is standard output. An existing file is replaced.")
+  var file: String?
+  @Option(
+    help: ArgumentHelp("Where to connect, as for the other commands.", valueName: "host:port,…"))
+  var endpoints: String?
+  @OptionGroup var access: AccessOptions
+  @Option(
+    help: ArgumentHelp(
+      "Give up when it is not written, or nothing of it comes, for so long.", valueName: "time"))
+  var timeout = TimeText(.seconds(600))
+  @OptionGroup var output: OutputOptions
+
+  func run() async throws {
+    let endpoints = try access.resolve(endpoints)
+    // Before the snapshot is taken: a FILE that cannot be written costs nobody anything.
+    let destination = try file.map { path throws(CommandFailure) in try Destination(path) }
+    // Not earlier: opening a FIFO waits for its reader, and Ctrl-C must end that.
+    Interruption.watch()
+    let target = try destination.map { place throws(CommandFailure) in
+      try SnapshotTarget(place, monitor: TerminalMonitor())
+    }
+    do {
+      try await save(to: target, from: endpoints)
+    } catch {
+      target?.cancel()
+      throw error
+    }
+  }
+
+  private func save(to target: SnapshotTarget?, from endpoints: [Endpoint]) async throws {
+    // The most that a node lets a request wait, and time for its answer.
+    let reply = min(timeout.duration, .seconds(100))
+    let client = KeyValueClient(
+      ClientConfiguration(toward: endpoints, deadline: reply, replyTimeout: reply))
+    let (request, bytes) = try await SnapshotRequest.made(
+      by: client, within: timeout.duration, monitor: TerminalMonitor())
+    guard let target else { return try tell(request, bytes) }
+    // All nodes have the snapshot, or will in a moment.
+    let probeTimeout = min(timeout.duration, .milliseconds(1500))
+    let sources = try await ClusterView.gather(endpoints, timeout: probeTimeout)
+      .endpoints(within: probeTimeout)
+    let start = ContinuousClock.now
+    var download = SnapshotDownload(
+      client, request, from: sources, to: target, timeout: min(timeout.duration, .seconds(60)),
+      monitor: TerminalMonitor())
+    try await download.run()
+    let saved = try target.finish()
+    let seconds = (ContinuousClock.now - start) / .seconds(1)
+    try target.destination.report([summary(of: saved, seconds: seconds)])
+  }
+
+  private func tell(_ request: SnapshotRequest, _ bytes: UInt64?) throws(OutputFault) {
+    let (term, index): (UInt64?, UInt64) =
+      switch request {
+      case .exactly(let position): (position.term.number, position.index.number)
+      case .newest(let index): (nil, index.number)
+      }
+    var printer = Printer()
+    switch output.format {
+    case .simple, .table:
+      let place = "snapshot up to entry \(index)" + (term.map { " of term \($0)" } ?? "")
+      try printer.line(place + (bytes.map { ", \(Figures.bytes($0))" } ?? ""))
+    case .json:
+      var json = JSONWriter()
+      json.beginObject()
+      if let term { json.member("term", term) }
+      json.member("index", index)
+      if let bytes { json.member("bytes", bytes) }
+      json.endObject()
+      try printer.line(json.bytes)
+    }
+    try printer.flush()
+  }
+
+  private func summary(of saved: SnapshotTarget.Saved, seconds: Double) -> String {
+    let position = saved.descriptor.position
+    switch output.format {
+    case .simple, .table:
+      let rate = UInt64(Double(saved.size) / max(0.001, seconds))
+      let hash = Figures.hash(saved.descriptor.stateHash)
+      return "saved revision \(saved.revision.number) (entry \(position.index.number) of term "
+        + "\(position.term.number), state \(hash)): \(Figures.bytes(UInt64(saved.size))) in "
+        + "\(Figures.seconds(seconds)), \(Figures.bytes(rate))/s"
+    case .json: return String(decoding: Self.document(saved), as: UTF8.self)
+    }
+  }
+
+  private static func document(_ saved: SnapshotTarget.Saved) -> [UInt8] {
+    var json = JSONWriter()
+    json.beginObject()
+    json.member("term", saved.descriptor.position.term.number)
+    json.member("index", saved.descriptor.position.index.number)
+    json.member("revision", saved.revision.number)
+    json.name("state_hash")
+    json.value(hexadecimal: saved.descriptor.stateHash)
+    json.member("bytes", UInt64(saved.size))
+    json.endObject()
+    return json.bytes
+  }
+}

@@ -1,0 +1,99 @@
+internal import ClientProtocol
+internal import KeyValueClient
+internal import RaftTypes
+
+/// The cluster as put together from the answers of several endpoints.
+struct ClusterView {
+  /// What one endpoint said.
+  struct Answer: Equatable, Sendable {
+    let endpoint: Endpoint
+    let status: ClusterStatus
+    let document: [UInt8]
+    /// Which node it was.
+    var node: NodeID?
+  }
+
+  let status: ClusterStatus
+  /// The document of the node that is believed, as it came.
+  let document: [UInt8]
+  /// What was asked, in order, and which node answered there.
+  let asked: [(endpoint: Endpoint, node: NodeID?)]
+
+  /// The answer of the newest term that knows a leader is believed; nodes that it could not reach,
+  /// but we could, stand in for themselves. Nil when nobody answered.
+  ///
+  /// - Parameter answers: in the order of the endpoints, which decides between equals.
+  init?(_ answers: [Answer]) {
+    guard let best = answers.indices.max(by: { Self.rank(answers, $0) < Self.rank(answers, $1) })
+    else { return nil }
+    var merged = answers[best].status
+    for place in merged.nodes.indices where !merged.nodes[place].reachable {
+      let node = merged.nodes[place]
+      var own = answers.lazy.filter { $0.endpoint.description == node.clientAddress }
+        .compactMap { $0.status.nodes.first { $0.id == node.id && $0.reachable } }.first
+      // What it is to the cluster is the leader's to say.
+      own?.standing = node.standing
+      if let own { merged.nodes[place] = own }
+    }
+    status = merged
+    document = answers[best].document
+    asked = answers.map { ($0.endpoint, $0.node) }
+  }
+
+  private static func rank(_ answers: [Answer], _ place: Int) -> (Int, UInt64, Int) {
+    let status = answers[place].status
+    return (status.leader == nil ? 0 : 1, status.term.number, -place)
+  }
+}
+
+extension ClusterView {
+  /// Asks every endpoint at once, each within `timeout`.
+  static func gather(
+    _ endpoints: [Endpoint], timeout: Duration
+  ) async throws(CommandFailure) -> ClusterView {
+    let results = await withTaskGroup(of: (Int, Result<Answer, ClientError>).self) { group in
+      for (place, endpoint) in endpoints.enumerated() {
+        group.addTask { (place, await ask(endpoint, timeout)) }
+      }
+      var found: [(Int, Result<Answer, ClientError>)] = []
+      for await result in group { found.append(result) }
+      return found.sorted { $0.0 < $1.0 }.map(\.1)
+    }
+    let answers = results.compactMap { try? $0.get() }
+    if let one = answers.first?.status.cluster,
+      let other = answers.first(where: { $0.status.cluster.number != one.number })
+    {
+      throw CommandFailure(
+        "two clusters answer: \(one) at \(answers[0].endpoint), \(other.status.cluster) at "
+          + "\(other.endpoint); name the endpoints of one", status: .usage)
+    }
+    guard let view = ClusterView(answers) else {
+      // A node that refuses, or that is not trusted, is there all the same.
+      for case .failure(let error) in results
+      where [.unauthenticated, .badRequest].contains(error.code)
+        || error.message.contains("certificate") || error.message.contains("TLS")
+      {
+        throw CommandFailure(error.message, status: CommandFailure.Status(error))
+      }
+      let asked = endpoints.map(\.description).joined(separator: ", ")
+      throw CommandFailure(
+        "no node answers at \(asked): start the cluster (kvctl cluster up) or name --endpoints",
+        status: .unavailable)
+    }
+    return view
+  }
+
+  private static func ask(
+    _ endpoint: Endpoint, _ timeout: Duration
+  ) async -> Result<Answer, ClientError> {
+    let client = KeyValueClient(
+      ClientConfiguration(toward: [endpoint], deadline: timeout, replyTimeout: timeout))
+    do throws(ClientError) {
+      let (status, document) = try await client.statusDocument()
+      let node = try? await client.node().id
+      return .success(Answer(endpoint: endpoint, status: status, document: document, node: node))
+    } catch {
+      return .failure(error)
+    }
+  }
+}

@@ -1,0 +1,94 @@
+import CProcess
+import FoundationEssentials
+import Glibc
+import LineOutput
+import Logging
+import NodeConfig
+import QuoinServer
+import ServiceLifecycle
+import UnixSignals
+
+/// `kvnode`: one node of a cluster. Exits 0 after a clean stop, 2 when its configuration is
+/// unusable, 1 when it cannot start or go on; the last line on standard error says why and what to
+/// do.
+@main
+enum KVNode {
+  // The event loop logs, and must not wait for whoever reads.
+  private static let lines = LineWriter(program: "kvnode")
+
+  static func main() async {
+    // A peer or client that hangs up must cost a write, not the process.
+    signal(SIGPIPE, SIG_IGN)
+    process_ignore_reload_signals()
+    ProcessFacts.begin()
+    if CommandLine.arguments.dropFirst().first == "join" { join() }
+    if CommandLine.arguments.contains(where: { $0 == "--help" || $0 == "-h" }) {
+      return print(usage)
+    }
+    if CommandLine.arguments.dropFirst() == ["--version"] {
+      return print("kvnode " + String(cString: process_version()))
+    }
+    var configuration: NodeConfiguration
+    do throws(ConfigurationFault) {
+      configuration = try NodeConfiguration.load(
+        CommandLine.arguments, environment: ProcessInfo.processInfo.environment)
+    } catch {
+      end(2, "kvnode: \(error)")
+    }
+    configuration.processMetrics = Heap.write
+    do {
+      try ProcessUser.settle(configuration) { warning in
+        // Unbuffered, because the process is about to be replaced.
+        let line = Array("kvnode: \(warning)\n".utf8)
+        _ = write(STDERR_FILENO, line, line.count)
+      }
+      OpenFiles.raiseLimit()
+      try await run(configuration)
+    } catch {
+      end(1, "kvnode: \(error)")
+    }
+    lines.finish()
+  }
+
+  /// The command line's program knows how: it talks to the cluster, and starts this one.
+  private static func join() -> Never {
+    let words = ["kvctl", "member"] + CommandLine.arguments.dropFirst()
+    let arguments = words.map { strdup($0) } + [nil]
+    if let beside = Executable.neighbour("kvctl") { execv(beside, arguments) }
+    execvp("kvctl", arguments)
+    end(1, "kvnode: joining needs kvctl, which is neither beside kvnode nor in PATH")
+  }
+
+  private static func run(_ configuration: NodeConfiguration) async throws {
+    LoggingSystem.bootstrap { StreamLogHandler(label: $0, stream: lines) }
+    let services = ServiceGroup(
+      services: [ServerService(configuration: configuration)],
+      gracefulShutdownSignals: [.sigterm, .sigint],
+      logger: Logger(label: "kvnode") { label in
+        var quiet = StreamLogHandler(label: label, stream: lines)
+        quiet.logLevel = .error
+        return quiet
+      })
+    try await services.run()
+  }
+
+  private static func end(_ code: Int32, _ reason: String) -> Never {
+    lines.finish(reason)
+    exit(code)
+  }
+
+  private static var usage: String {
+    let keys = ConfigurationKey.allCases.map { "  \($0.flag) VALUE   (or \($0.variable))" }
+    return """
+      kvnode: one node of a Quoin cluster
+
+      usage: kvnode --config node.yaml
+             kvnode join TOKEN      becomes a member of an encrypted cluster; see --help behind it
+             kvnode --version
+
+      Every key of the file is also a flag and an environment variable; flags win, then the
+      environment:
+      \(keys.joined(separator: "\n"))
+      """
+  }
+}

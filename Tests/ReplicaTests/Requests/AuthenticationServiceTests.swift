@@ -1,0 +1,151 @@
+import BinaryCodec
+import ClientProtocol
+import ClientServices
+import Determinism
+import KeyValueStore
+import RaftCore
+import RaftTypes
+import Replica
+import Testing
+
+@Suite("Authentication and audit in the services")
+struct AuthenticationServiceTests {
+  private let cluster = ServedTrio()
+
+  private func authenticate(
+    _ text: String, as role: RequiredRole = .user, for span: TimeSpan = .milliseconds(500)
+  ) -> ServedTrio.Outcome<Caller?> {
+    cluster.run(cluster.context(at: cluster.follower), for: span) { context, completion in
+      context.services.authenticate(
+        .basic(Bytes(text.utf8)), as: role, action: "act", isWanted: { true }, completion)
+    }
+  }
+
+  /// A change that the follower has not applied when the next request arrives.
+  private func changeUnseen(_ changes: RightsChange...) {
+    cluster.trio.isolate(cluster.follower)
+    cluster.apply(.rights(changes))
+    cluster.trio.heal()
+  }
+
+  private func write(
+    _ operation: Command.Operation, in context: RequestContext? = nil
+  ) -> ServedTrio.Outcome<CommandResult> {
+    cluster.run(context ?? cluster.context(at: cluster.follower)) {
+      $0.write(operation, WriteOptions(), $1)
+    }
+  }
+
+  private var audited: [String] {
+    cluster[cluster.follower].events.map { event in
+      let keys = event.keys.map { String(decoding: $0, as: UTF8.self) }
+      return ([event.user ?? "-", event.action] + keys + [event.outcome]).joined(separator: " ")
+    }
+  }
+
+  @Test("a lagging follower accepts a new user, a new root, and newly enabled authentication")
+  func lagging() {
+    changeUnseen(.addUser("bob", password: nil))
+    #expect(authenticate("bob:right").value == .user("bob", password: 0))
+    changeUnseen(.grant(role: "root", to: "bob"))
+    #expect(authenticate("bob:right", as: .root).value == .user("bob", password: 0))
+    cluster.apply(.rights([.disable]))
+    changeUnseen(.enable)
+    #expect(authenticate("bob:right").value == .user("bob", password: 0))
+    #expect(audited.isEmpty)
+  }
+
+  @Test("a token from a lagging follower is of the current permissions")
+  func freshToken() {
+    changeUnseen(ServedTrio.permit("b"))
+    let login = cluster.run(cluster.context(at: cluster.follower), for: .milliseconds(500)) {
+      $0.logIn("ann", password: Bytes("right".utf8), $1)
+    }
+    #expect(login.value?.text == "\(cluster.store.rightsHash)")
+  }
+
+  @Test("a node without a quorum does not call a password wrong")
+  func noQuorum() {
+    cluster.trio.isolate(cluster.follower)
+    cluster.apply(.rights([.addUser("bob", password: nil)]))
+    let error = authenticate("bob:right", for: .seconds(4)).error
+    #expect(error?.code == .noQuorum && error?.retryable == true && audited.isEmpty)
+  }
+
+  @Test("denials are audited, with the user's name only if there is such a user")
+  func denials() {
+    #expect(authenticate("ann:wrong").error?.code == .unauthenticated)
+    #expect(authenticate("hunter2:").error?.code == .unauthenticated)
+    #expect(authenticate("ann:right", as: .root).error?.code == .permissionDenied)
+    _ = cluster.run(cluster.context(at: cluster.follower)) { $0.logIn("ann", password: [], $1) }
+    #expect(write(.put("b")).error?.code == .permissionDenied)
+    #expect(
+      audited == [
+        "ann act unauthenticated", "- act unauthenticated", "ann act permission_denied",
+        "ann log in unauthenticated", "ann put b permission_denied",
+      ])
+  }
+
+  @Test("a transaction is audited with all keys of the branch that ran, if it has any")
+  func transactions() {
+    func puts(_ keys: [String]) -> [Transaction.Step] {
+      keys.map { .put(Put(key: Bytes($0.utf8), value: [])) }
+    }
+    let keys = (100..<228).map { "a\($0)" }
+    let range = KeyRange.key(Bytes("a".utf8))
+    let exists = Comparison(range: range, relation: .greater, target: .version(0))
+    _ = write(
+      .transaction(Transaction(compare: [exists], success: puts(["a"]), failure: puts(keys))))
+    _ = write(.transaction(Transaction(compare: [exists], success: puts(["a"]), failure: [])))
+    #expect(audited == ["ann transaction \(keys.joined(separator: " ")) done"])
+  }
+
+  @Test("a write is audited although its client left, or its outcome is unknown")
+  func unconfirmed() {
+    let context = cluster.context(at: cluster.follower)
+    context.write(.put("a1")) { _ in }
+    context.end()
+    cluster.pass(.milliseconds(50))
+    cluster.trio.cut = [[UInt64(cluster.leader), UInt64(cluster.follower)]]
+    _ = write(.put("a2"), in: cluster.context(at: cluster.follower, timeout: 1))
+    cluster.pass(.seconds(2))
+    #expect(cluster.keys("a") == ["a1", "a2"])
+    #expect(audited == ["ann put a1 done", "ann put a2 unknown"])
+  }
+
+  @Test("lease IDs are random and below 2^53, and a retry gets the first one")
+  func leaseIDs() throws {
+    let grant = Command.Operation.lease(.grant(id: nil, timeToLive: 60_000))
+    let results = (0..<2).map { _ in
+      cluster.run(cluster.context(at: cluster.follower)) {
+        $0.write(grant, WriteOptions(idempotencyKey: [1]), $1)
+      }.value
+    }
+    #expect(results[0] != nil && results[0] == results[1])
+    for key in ["a1", "a2"] {
+      _ = write(.putFor(Put(key: Bytes(key.utf8), value: []), timeToLive: 60_000))
+    }
+    let ids = cluster.store.leases(after: nil).leases.map(\.id.number)
+    try #require(ids.count == 3)
+    #expect(zip(ids, [0] + ids).allSatisfy { $0 - $1 > 1 << 20 && $0 < 1 << 53 })
+  }
+
+  @Test("a lease's TTL needs no permission on its keys, and shows none")
+  func timeToLive() {
+    let lease = cluster.grant(1)
+    cluster.apply(.put("secret", lease: lease))
+    let view = cluster.run(cluster.context(at: cluster.follower)) {
+      $0.readTimeToLive(of: lease, .linearizable, $1)
+    }.value
+    #expect(view?.timeToLive == 600_000 && view?.keys == [])
+  }
+
+  @Test("after its deadline a request sends nothing more")
+  func deadline() {
+    let context = cluster.context(at: cluster.follower)
+    context.limitDuration(to: .milliseconds(50))
+    cluster.pass(.milliseconds(50))
+    let error = write(.put("a"), in: context).error
+    #expect(error?.code == .timeout && error?.outcome == .notApplied && cluster.keys("a").isEmpty)
+  }
+}

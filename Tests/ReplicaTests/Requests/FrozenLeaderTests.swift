@@ -1,0 +1,47 @@
+import BinaryCodec
+import ClientProtocol
+import ClientServices
+import Determinism
+import KeyValueStore
+import RaftCore
+import RaftTypes
+import Replica
+import Testing
+
+@Suite("Requests that were forwarded to a frozen leader")
+struct FrozenLeaderTests {
+  private let cluster = ServedTrio()
+
+  /// The response within three seconds, of a request that would wait for thirty.
+  private func response(to request: ClientRequest) -> ClientReply.Body? {
+    cluster.trio.isolate(cluster.leader)
+    var body: ClientReply.Body?
+    cluster.context(at: cluster.follower, timeout: 30).submit(request) { body = $0.body }
+    cluster.pass(.seconds(3))
+    return body
+  }
+
+  @Test("a write ends with an unknown outcome, and is not sent again")
+  func write() {
+    let error = response(to: .write(Command(.put("a")).encoded()[...]))?.failure
+    #expect(error?.code == .connectionLost && error?.outcome == .unknown)
+    #expect(error?.retryable == false && cluster.keys("a").isEmpty)
+  }
+
+  @Test("a renewal goes to the new leader")
+  func renewal() throws {
+    let renewal = Command(.lease(.renew([cluster.grant(1)])))
+    let body = try #require(response(to: .write(renewal.encoded()[...])))
+    #expect(try body.result().outcome == .renewed([600_000]))
+  }
+
+  @Test(
+    "a read goes to the new leader",
+    arguments: [
+      ClientRequest.membership, .services(.overview),
+      .read(RangeQuery(range: .key(Bytes("a".utf8))), .linearizable),
+    ])
+  func read(_ request: ClientRequest) throws {
+    if case .failed(let error) = try #require(response(to: request)) { throw error }
+  }
+}

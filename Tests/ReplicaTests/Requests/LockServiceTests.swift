@@ -1,0 +1,132 @@
+import BinaryCodec
+import ClientProtocol
+import ClientServices
+import Determinism
+import KeyValueStore
+import RaftCore
+import RaftTypes
+import Replica
+import Testing
+
+@Suite("Locks and elections through the services")
+struct LockServiceTests {
+  private let cluster = ServedTrio()
+
+  private func acquire(
+    _ name: String = "a", _ lease: LockAcquisition.Lease, scope: LockQueue.Scope = .prefix,
+    _ options: LockWaiter.Options = .init(), in context: RequestContext? = nil,
+    for span: TimeSpan = .milliseconds(100)
+  ) -> ServedTrio.Outcome<LockAcquisition.Grant> {
+    let acquisition = LockAcquisition(LockQueue(Bytes(name.utf8), scope: scope), lease: lease)
+    return cluster.run(context ?? cluster.context(at: cluster.follower), for: span) {
+      LockWaiter.acquire(acquisition, options, in: $0, $1)
+    }
+  }
+
+  private func existing(_ id: UInt64) -> LockAcquisition.Lease { .existing(cluster.grant(id)) }
+
+  @Test("a waiter has one subscription however often the leader proclaims, and none afterwards")
+  func oneSubscription() {
+    #expect(acquire("a", existing(1)).value != nil)
+    let waiter = acquire("a", existing(2))
+    for round in 0..<10 { cluster.apply(.put("a/1", "\(round)", lease: LeaseID(1))) }
+    #expect(waiter.result == nil && cluster.trio[cluster.follower].replica.watchCount == 1)
+    cluster.apply(.lease(.revoke(LeaseID(1))))
+    #expect(waiter.value?.key == Bytes("a/2".utf8))
+    #expect(cluster.leftovers == 0)
+  }
+
+  @Test(
+    "a request that is abandoned at any step leaves nothing", arguments: 0..<5 as Range<UInt64>,
+    [false, true])
+  func abandoned(steps: UInt64, ownsLease: Bool) {
+    _ = acquire("a", existing(1))
+    let lease = ownsLease ? .new(LeaseID(2), timeToLive: 60_000, idempotencyKey: nil) : existing(2)
+    let context = cluster.context(at: cluster.follower)
+    _ = acquire("a", lease, in: context, for: .milliseconds(5 * steps))
+    context.end()
+    cluster.pass(.milliseconds(100))
+    #expect(cluster.keys("a/") == ["a/1"] && cluster.leftovers == 0)
+    #expect((cluster.store.lease(LeaseID(2)) == nil) == ownsLease)
+  }
+
+  @Test("a waiter that leaves during an outage is removed afterwards")
+  func abandonedInOutage() {
+    _ = acquire("a", existing(1))
+    let context = cluster.context(at: cluster.follower)
+    _ = acquire("a", existing(2), in: context)
+    cluster.trio.isolate(cluster.follower)
+    context.end()
+    cluster.pass(.seconds(3))
+    cluster.trio.heal()
+    cluster.pass(.seconds(4))
+    #expect(cluster.keys("a/") == ["a/1"] && cluster.leftovers == 0)
+  }
+
+  @Test("giving up at one node does not take the lock that the client got at another")
+  func retriedElsewhere() {
+    _ = acquire("a", existing(1))
+    let first = cluster.context(at: cluster.follower)
+    _ = acquire("a", existing(2), in: first)
+    let second = acquire("a", .existing(LeaseID(2)), in: cluster.context(at: cluster.other))
+    first.end()
+    cluster.pass(.milliseconds(100))
+    cluster.apply(.lease(.revoke(LeaseID(1))))
+    #expect(second.value != nil && cluster.keys("a/") == ["a/2"])
+  }
+
+  @Test("a waiter outlasts a loss of quorum, unless it has set a limit")
+  func outage() {
+    _ = acquire("a", existing(1))
+    let patient = acquire("a", existing(2))
+    let limited = acquire("a", existing(3), .init(outageTolerance: .seconds(1)))
+    for node in 1...2 { cluster.trio.isolate(node) }
+    cluster.pass(.seconds(15))
+    #expect(patient.result == nil && limited.error?.code == .noQuorum)
+    cluster.trio.heal()
+    cluster.pass(.seconds(3))
+    cluster.apply(.lease(.revoke(LeaseID(1))))
+    #expect(patient.value != nil && cluster.keys("a/") == ["a/2"])
+  }
+
+  @Test("a waiter's new lease is renewed while it waits, and revoked when the wait is over")
+  func waitEnds() {
+    _ = acquire("a", existing(1))
+    let lease = LockAcquisition.Lease.new(LeaseID(2), timeToLive: 1000, idempotencyKey: nil)
+    let waiter = acquire("a", lease, .init(wait: .seconds(4)), for: .seconds(3))
+    #expect(waiter.result == nil && cluster.keys("a/") == ["a/1", "a/2"])
+    cluster.pass(.milliseconds(1200))
+    #expect(waiter.error?.code == .locked && cluster.keys("a/") == ["a/1"])
+    #expect(cluster.leftovers == 0)
+  }
+
+  @Test("a nested name blocks only under etcd's prefix rule")
+  func scopes() {
+    _ = acquire("a/b", existing(1))
+    let noWait = LockWaiter.Options(wait: .seconds(0))
+    #expect(acquire("a", existing(2), scope: .prefix, noWait).error?.code == .locked)
+    #expect(acquire("a", existing(3), scope: .direct, noWait).value != nil)
+  }
+
+  @Test("an observer with a restricted user sees every leader")
+  func observer() {
+    let context = cluster.context(at: cluster.follower)
+    let observer = ElectionObserver(
+      LockQueue(Bytes("a".utf8), scope: .direct), .init(), in: context)
+    var leaders: [LeaseID?] = []
+    func pull() {
+      observer.next { event in
+        guard case .changes(let changes) = event else { return }
+        leaders += changes.map { $0.leader?.lease }
+        pull()
+      }
+    }
+    pull()
+    for id in 1...2 as ClosedRange<UInt64> { _ = acquire("a", existing(id)) }
+    for id in 1...2 as ClosedRange<UInt64> { cluster.apply(.lease(.revoke(LeaseID(id)))) }
+    #expect(leaders == [nil, LeaseID(1), LeaseID(2), nil])
+    context.end()
+    cluster.pass(.milliseconds(10))
+    #expect(cluster.leftovers == 0)
+  }
+}

@@ -1,0 +1,100 @@
+import BinaryCodec
+import ClientProtocol
+import ClientServices
+import Determinism
+import KeyValueStore
+import RaftCore
+import RaftTypes
+import Replica
+import Testing
+
+@Suite("Watches through the services")
+struct WatchServiceTests {
+  private final class Consumer {
+    var keys: [String] = []
+    var error: ClientError?
+    let watch: WatchSubscription
+
+    init(
+      _ prefix: String, _ options: WatchSubscription.Options = .init(), in context: RequestContext
+    ) {
+      watch = WatchSubscription(
+        .watch(WatchQuery(range: .prefix(Bytes(prefix.utf8)))), options, in: context)
+    }
+
+    @discardableResult
+    func pull() -> Consumer {
+      watch.next { [self] news in
+        guard case .reply(let reply) = news else {
+          if case .end(let reason) = news { error = reason }
+          return
+        }
+        if case .changes(let revisions) = reply.body {
+          keys += revisions.flatMap(\.events).map { String(decoding: $0.key, as: UTF8.self) }
+        }
+        pull()
+      }
+      return self
+    }
+  }
+
+  private let cluster = ServedTrio()
+
+  @Test("a watch that waits for a leader outlasts a loss of quorum, and misses nothing")
+  func outage() {
+    let context = cluster.context(at: cluster.follower)
+    let waiting = Consumer("a", .init(waitsForLeader: true), in: context).pull()
+    let ordinary = Consumer("a", in: context).pull()
+    cluster.pass(.milliseconds(50))
+    cluster.trio.isolate(cluster.follower)
+    cluster.apply(.put("a1"))
+    cluster.pass(.seconds(12))
+    #expect(ordinary.error?.code == .noQuorum && waiting.error == nil)
+    #expect(cluster.trio[cluster.follower].replica.nextDeadline > cluster.now)
+    let late = Consumer("a", .init(waitsForLeader: true), in: context).pull()
+    cluster.pass(.milliseconds(50))
+    cluster.trio.heal()
+    cluster.pass(.seconds(1))
+    cluster.apply(.put("a2"))
+    #expect(waiting.keys == ["a1", "a2"] && late.keys.last == "a2")
+  }
+
+  @Test("a permission that was revoked during the outage ends the watch before its next event")
+  func revokedInOutage() {
+    let context = cluster.context(at: cluster.follower)
+    let consumer = Consumer("a", .init(waitsForLeader: true), in: context).pull()
+    cluster.pass(.milliseconds(50))
+    cluster.trio.isolate(cluster.follower)
+    cluster.apply(.rights([.revoke(role: "app", from: "ann")]))
+    cluster.apply(.put("a1"))
+    cluster.pass(.seconds(11))
+    cluster.trio.heal()
+    cluster.pass(.seconds(1))
+    #expect(consumer.keys.isEmpty && consumer.error?.code == .permissionDenied)
+  }
+
+  @Test("a consumer that was busy when its watch ended is told")
+  func endedWhileBusy() {
+    let consumer = Consumer("a", in: cluster.context(at: cluster.follower))
+    consumer.watch.next { _ in }
+    cluster.pass(.milliseconds(50))
+    cluster.apply(.rights([.revoke(role: "app", from: "ann")]))
+    #expect(consumer.pull().error?.code == .permissionDenied)
+  }
+
+  @Test("a lagging follower honors a new permission, for a watch and for a stale read")
+  func laggingPermission() {
+    cluster.trio.isolate(cluster.follower)
+    cluster.apply(.rights([ServedTrio.permit("b")]))
+    cluster.trio.heal()
+    let context = cluster.context(at: cluster.follower)
+    let (allowed, denied) = (Consumer("b", in: context).pull(), Consumer("c", in: context).pull())
+    var stale: ClientReply.Body?
+    context.submit(.read(RangeQuery(range: .key(Bytes("b".utf8))), .stale)) { stale = $0.body }
+    cluster.pass(.milliseconds(500))
+    cluster.apply(.put("b1"))
+    #expect((try? stale?.page()) != nil)
+    #expect(allowed.keys == ["b1"] && denied.error?.code == .permissionDenied)
+    #expect(cluster[cluster.follower].events.map(\.action) == ["watch"])
+  }
+}
