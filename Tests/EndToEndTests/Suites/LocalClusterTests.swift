@@ -48,6 +48,39 @@ extension EndToEnd {
       }
     }
 
+    @Test("a secure cluster starts and serves without root's capabilities")
+    func unprivileged() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        defer { endHolders(cluster) }
+        let kvctl = try #require(Programs.found).kvctl
+        func run(_ words: [String]) async throws -> Cluster.Run {
+          guard getuid() == 0 else { return try await cluster.kvctl(words) }
+          let dropping = ["--bounding-set=-all", "--inh-caps=-all", kvctl]
+          return try await cluster.run("/usr/bin/setpriv", dropping + words)
+        }
+        let up = try await run(["cluster", "up", "--secure", "--detach"] + cluster.layout)
+        try #require(up.code == 0, "\(up.errors)")
+        let password = Folder.text(cluster.data + "/root-password").filter { !$0.isNewline }
+        let login = cluster.connection + ["--user", "root:\(password)"]
+        let commands = [
+          ["put", "k", "v"], ["get", "k"], ["status"], ["bench", "put", "--count", "10"],
+          ["compact", "--keep", "5"], ["snapshot", "save", cluster.folder.path + "/saved"],
+        ]
+        for words in commands {
+          let result = try await run(words + login)
+          #expect(result.code == 0, "\(words): \(result.errors)")
+        }
+        #expect(try await run(["user", "add", "eve", "--password", "pw"] + login).code == 0)
+        for (words, cause) in [
+          (commands[3], "may not write"), (["compact", "--keep", "1"], "role root"),
+        ] {
+          let denied = try await run(words + cluster.connection + ["--user", "eve:pw"])
+          #expect(denied.code != 0 && denied.errors.contains(cause), "\(words): \(denied.errors)")
+        }
+        #expect(try await run(["cluster", "down", "--data", cluster.data]).code == 0)
+      }
+    }
+
     @Test("--empty starts a node whose directory is gone, and a new one; both become voters")
     func emptyNodes() async throws {
       try await Cluster.use(starting: false) { cluster in

@@ -20,7 +20,7 @@ package final class Connection: Sendable {
     let loop = group.next()
     return ClientBootstrap(group: loop)
       .connectTimeout(timeout)
-      .channelOption(ChannelOptions.socketOption(.tcp_nodelay), value: 1)
+      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try encryption.add(to: channel, toward: endpoint)
