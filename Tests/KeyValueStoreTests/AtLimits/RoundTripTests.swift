@@ -125,6 +125,20 @@ struct RoundTripTests {
     }
   }
 
+  @Test("at level 3 the name that such a command has left stands for any user's, as in 0.2.0")
+  func staleName() throws {
+    var pair = Pair()
+    try pair.apply(.level(Level(3)))
+    try pair.apply(settleOwnKey("a"))
+    for name in ["a", "b"] {
+      for _ in 0..<1600 { try pair.apply(.snapshotMark) }
+      let settle = Command(.settle(bytes(name), sentAgo: 0), caller: .user("bob", password: 0))
+      try pair.apply(.command(settle.encoded()[...]))
+    }
+    #expect(pair.original.fate(of: bytes("a"), sentAgo: 0) == .unknown)
+    #expect(pair.original.fate(of: bytes("b"), sentAgo: 0) == .notApplied)
+  }
+
   @Test("level 4 repairs the table that such a command has left, so that its keys expire")
   func repair() throws {
     var pair = Pair()

@@ -114,7 +114,7 @@ struct RightsTests {
   }
 
   @Test(
-    "at level 3 an idempotency key belongs to its first user, and rights come before a remembered answer"
+    "at level 3 an idempotency key is its first user's, and permissions precede a remembered result"
   )
   func names() {
     var store = Self.closed([Self.own], level: Level(3))

@@ -141,9 +141,7 @@ struct OperationTable: StateTable {
     guard !operations.isEmpty else { return }
     clock += min(elapsed, Limits.operationStep)
     for _ in 0..<Limits.operationsForgottenAtOnce {
-      guard let name = ages.first ?? nil, let oldest = operations[name],
-        oldest.time + Limits.operationTime < clock
-      else { return }
+      guard let (name, oldest) = oldest, oldest.time + Limits.operationTime < clock else { return }
       ages[0] = nil
       ages.removeFirst()
       ages.letGo(1)
@@ -168,8 +166,17 @@ struct OperationTable: StateTable {
     self = table
   }
 
+  /// The record that expires next. Below `uniqueNames` the queue can hold a name whose record is
+  /// gone, and it then stands for any user's record of that name.
+  private var oldest: (OperationName, Operation)? {
+    guard let name = ages.first ?? nil else { return nil }
+    if let operation = operations[name] { return (name, operation) }
+    guard let other = find(name.bytes[...], for: nil, at: .first) else { return nil }
+    return operations[other].map { (other, $0) }
+  }
+
   private var wait: UInt64 {
-    guard let name = ages.first ?? nil, let oldest = operations[name] else { return 0 }
+    guard let (_, oldest) = oldest else { return 0 }
     let end = oldest.time + Limits.operationTime
     return end > clock ? end - clock : 0
   }

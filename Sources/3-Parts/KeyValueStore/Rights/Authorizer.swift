@@ -3,8 +3,8 @@ public import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// Decides what a user may do: for a write when it is applied, for a read on the state that it reads
-/// (pitfall 59).
+/// Decides what a user may do: for a write when it is applied, for a read on the state that it
+/// reads (pitfall 59).
 ///
 /// It checks what a request could touch, not what it finds: every key of a range, both branches of
 /// a transaction. So a rejection reveals nothing about the keys.
