@@ -4,9 +4,6 @@ import Testing
 /// The client APIs, tested from outside. The tests run in this order, and coverage comes last.
 @Suite("Conformance of the client APIs", .serialized, .realTime, SharedClusters())
 struct ConformanceTests {
-  /// For scenarios that hash passwords or change the cluster: the longest path of each protocol.
-  private static let secureFollower = Target.secure.filter { !$0.isLeader }
-
   @Test("a key is written, read at any revision and deleted", arguments: Target.all)
   func keys(target: Target) async throws { try await target.run { try await $0.keys() } }
 
@@ -79,20 +76,20 @@ struct ConformanceTests {
     try await target.run { try await $0.deniedWatch() }
   }
 
-  @Test("/v1 manages users and roles", arguments: secureFollower.filter { $0.api == .v1 })
+  @Test("/v1 manages users and roles", arguments: Target.secure.filter { $0.api == .v1 })
   func usersAndRoles(target: Target) async throws {
     try await target.run { try await $0.usersAndRoles() }
   }
 
-  @Test("etcd's API manages users and roles", arguments: secureFollower.filter { $0.api != .v1 })
+  @Test("etcd's API manages users and roles", arguments: Target.secure.filter { $0.api != .v1 })
   func etcdUsersAndRoles(target: Target) async throws {
     try await target.run { try await $0.etcdUsersAndRoles() }
   }
 
-  @Test("the audit log has changes and denials, and no secrets", arguments: secureFollower)
+  @Test("the audit log has changes and denials, and no secrets", arguments: Target.secure)
   func audit(target: Target) async throws { try await target.run { try await $0.audit() } }
 
-  @Test("members are added, changed and removed, and leadership moves", arguments: secureFollower)
+  @Test("members are added, changed and removed, and leadership moves", arguments: Target.all)
   func members(target: Target) async throws { try await target.run { try await $0.members() } }
 
   @Test("authentication is disabled and enabled again", arguments: Target.secure.filter(\.isLeader))

@@ -1,16 +1,16 @@
 package import RaftTypes
 
-/// How an interface reaches the node. It lives on the event loop of the interface; every call comes
-/// from there and returns at once.
+/// How the services reach a replica: by `Sendable` messages, so the replica may be on another
+/// thread.
+///
+/// A port belongs to one `Services`, and is called, and calls back, only where those run. No method
+/// waits for the replica, and no caller may rely on when a response arrives.
 package protocol CallPort: AnyObject {
-  /// Takes a request. Exactly one `deliver` follows for it, at any later moment on the event loop
-  /// or before this returns; answers may come in any order.
+  /// Exactly one `deliver` follows, possibly before this returns. Responses come in any order.
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64)
-  /// Takes a call whose answer goes on, or is waited for. The subscriber hears nothing before it
-  /// asks for the first reply.
+  /// Opens a watch. The subscriber receives nothing before it requests the first event.
   func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription
-  /// The node's present term, index and revision, for the headers of answers that the interface
-  /// gives by itself.
+  /// The node's term, index and revision as last reported: at least those of its last response.
   var stamp: ReplyStamp { get }
 
   /// Nil while the node knows none.

@@ -61,6 +61,16 @@ public struct ClientError: Error, Hashable, Sendable {
     self.retryable = retryable
     self.leader = leader
   }
+
+  /// Unlike an outage, this does not end by itself.
+  package static let notMember = ClientError(
+    .stopping, "this node was removed from the cluster, or has not been added; use another node",
+    outcome: .notApplied, retryable: true)
+
+  /// Input that no retry can make valid.
+  package static func badRequest(_ message: String) -> ClientError {
+    ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
+  }
 }
 
 /// Where the leader can be reached.

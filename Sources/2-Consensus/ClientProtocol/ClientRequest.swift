@@ -49,7 +49,8 @@ public struct ClientCall: Hashable, Sendable {
   public var timeoutMilliseconds: UInt32
   /// Who asks; nil: nobody said. A node that passes the call on keeps it.
   public var caller: Caller?
-  /// A watch stays open while there is no leader. Watches are never forwarded, so it is not encoded.
+  /// A watch stays open while there is no leader. Watches are never forwarded, so it is not
+  /// encoded.
   package var waitsForLeader = false
 
   public init(

@@ -54,8 +54,8 @@ public struct Command: Hashable, Sendable {
     case raiseRevision(Revision)
     case session(SessionOperation)
     case lease(LeaseOperation)
-    /// Puts a key with a lease of its own, of so many milliseconds, that nobody renews. From level 4
-    /// the put's `lease` is the ID that the new lease should have.
+    /// Puts a key with a lease of its own, of so many milliseconds, that nobody renews. From level
+    /// 4 the put's `lease` is the ID that the new lease should have.
     case putFor(Put, timeToLive: UInt64)
     case add(Addition)
     /// Gives a lock back: ends the lease of the holder that the guard names.

@@ -17,8 +17,8 @@ enum Limits {
   static let renewalMilliseconds: UInt64 = 86_400_000
   /// A client that hung up has so long to repeat its request and keep its position in the queue.
   static let reconnectGrace = TimeSpan.seconds(1)
-  /// How long a node tries to remove the key of a waiter that gave up. The lease may be the client's
-  /// own and never expire, so this outlasts an ordinary outage.
+  /// How long a node tries to remove the key of a waiter that gave up. The lease may be the
+  /// client's own and never expire, so this outlasts an ordinary outage.
   static let cleanupTimeout = TimeSpan.seconds(600)
   /// Web sessions that are ended in one revision: three keys each, in one transaction.
   static let sessionsEndedAtOnce: UInt32 = 200

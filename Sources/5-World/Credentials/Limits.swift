@@ -8,7 +8,8 @@ enum Limits {
   /// What a record may ask of a node at most: 64 MiB.
   static let costMost: UInt8 = 16
   static let passesMost: UInt8 = 16
-  /// Different passwords that wait to be hashed: with one thread, the last waits for about a minute.
+  /// Different passwords that wait to be hashed: with one thread, the last waits for about a
+  /// minute.
   static let waiting = 256
   /// Each takes 16 MiB while it hashes.
   static let hashThreads = 4

@@ -1,8 +1,8 @@
 package import ClientProtocol
 package import RaftTypes
 
-/// What the interface needs from the node beside `Services`. It lives on the server's event loop; every call comes
-/// from there and returns at once.
+/// What the HTTP API needs from the node beside `Services`. It is called where the server runs, and
+/// every result is `Sendable`: a server on another thread than the replica can be given copies.
 package protocol RequestPort: AnyObject {
   /// See `CallPort`.
   var stamp: ReplyStamp { get }

@@ -7,32 +7,37 @@ package import RaftTypes
 extension RequestContext {
   /// - Parameter password: nil: the user can authenticate only by certificate.
   package func addUser(
-    _ name: String, password: Bytes?, roles: [String],
+    _ name: String, password: Bytes?, roles: [String], _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    change(withPassword: password, completion) { record in
+    change(withPassword: password, options, completion) { record in
       [.addUser(name, password: record)] + roles.map { .grant(role: $0, to: name) }
     }
   }
 
   /// Invalidates the user's tokens.
   package func setPassword(
-    of user: String, to password: Bytes, _ completion: @escaping Completion<CommandResult>
+    of user: String, to password: Bytes, _ options: WriteOptions,
+    _ completion: @escaping Completion<CommandResult>
   ) {
-    change(withPassword: password, completion) { [.setPassword(user, $0)] }
+    change(withPassword: password, options, completion) { [.setPassword(user, $0)] }
   }
 
   /// - Parameter rootPassword: creates the user root in the same write, if there is none.
   package func enableAuthentication(
-    rootPassword: Bytes?, _ completion: @escaping Completion<CommandResult>
+    rootPassword: Bytes?, _ options: WriteOptions,
+    _ completion: @escaping Completion<CommandResult>
   ) {
     let root = RightsChange.root
+    var options = options
+    // A retry finds the user root, and sends another command.
+    options.fingerprint = .rights([.enable])
     step(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
       guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
       guard rootPassword != nil, !view.users.contains(where: { $0.name == root }) else {
-        return self.write(.rights([.enable]), WriteOptions(), completion)
+        return self.write(.rights([.enable]), options, completion)
       }
-      self.change(withPassword: rootPassword, completion) {
+      self.change(withPassword: rootPassword, options, completion) {
         [.addUser(root, password: $0), .grant(role: root, to: root), .enable]
       }
     }
@@ -41,7 +46,7 @@ extension RequestContext {
   /// Applies an operation that names `member`. The state machine does not know the members, and
   /// would accept a mistyped one.
   package func changeAddresses(
-    _ operation: ServiceOperation, naming member: NodeID,
+    _ operation: ServiceOperation, naming member: NodeID, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
     step(.membership, completion) { reply throws(ClientError) in
@@ -49,15 +54,19 @@ extension RequestContext {
       guard view.membership.members[member] != nil else {
         throw .badRequest("node \(member.number) is no member: see `kvctl member ls`")
       }
-      self.write(.service(operation), WriteOptions(), completion)
+      self.write(.service(operation), options, completion)
     }
   }
 
   private func change(
-    withPassword password: Bytes?, _ completion: @escaping Completion<CommandResult>,
+    withPassword password: Bytes?, _ options: WriteOptions,
+    _ completion: @escaping Completion<CommandResult>,
     _ changes: @escaping (PasswordRecord?) -> [RightsChange]
   ) {
-    guard let password else { return write(.rights(changes(nil)), WriteOptions(), completion) }
+    var options = options
+    // The record differs with each retry, and the password must not be stored.
+    options.fingerprint = options.fingerprint ?? .rights(changes(nil))
+    guard let password else { return write(.rights(changes(nil)), options, completion) }
     // Before the expensive part.
     do throws(ClientError) { try Command.Operation.rights(changes(nil)).checkSizes() } catch {
       return completion(.failure(error))
@@ -66,7 +75,7 @@ extension RequestContext {
     authenticator.hash(password, isWanted: { !self.isEnded }) { result in
       guard !self.isEnded else { return }
       switch result {
-      case .success(let record): self.write(.rights(changes(record)), WriteOptions(), completion)
+      case .success(let record): self.write(.rights(changes(record)), options, completion)
       case .failure(let error): completion(.failure(error))
       }
     }

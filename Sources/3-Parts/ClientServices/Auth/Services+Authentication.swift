@@ -43,8 +43,8 @@ extension Services {
     }
   }
 
-  /// Whether authentication is enabled. A client that expects it may know of a change that this node
-  /// has yet to apply.
+  /// Whether authentication is enabled. A client that expects it may know of a change that this
+  /// node has yet to apply.
   package func checkRequirement(expected: Bool, _ completion: @escaping (Bool) -> Void) {
     guard expected, !requiresAuthentication, authenticator != nil, port.leader != nil else {
       return completion(requiresAuthentication)

@@ -65,8 +65,10 @@ package final class ElectionObserver {
         guard let change = change(at: page.readRevision) else { return next(consumer) }
         consumer(.changes([change]))
       } catch {
-        guard error.isOutage, options.waitsForLeader else { return consumer(.ended(error)) }
-        context.schedule(after: Limits.retryDelay) { self.read(consumer) }
+        guard error.isOutage || error.code == .overloaded, options.waitsForLeader else {
+          return consumer(.ended(error))
+        }
+        context.scheduleRetry { self.read(consumer) }
       }
     }
   }

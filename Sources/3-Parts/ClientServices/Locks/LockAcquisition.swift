@@ -3,8 +3,8 @@ package import ClientProtocol
 
 /// The lock and election algorithm: the next call to make, given the response to the last.
 ///
-/// A client puts its key into the `LockQueue`, and holds the lock once it is among the oldest. Until
-/// then it waits for a key before it to change. Every call may be repeated without harm.
+/// A client puts its key into the `LockQueue`, and holds the lock once it is among the oldest.
+/// Until then it waits for a key before it to change. Every call may be repeated without harm.
 package struct LockAcquisition: Sendable {
   /// The lease that the client's key is attached to.
   package enum Lease: Hashable, Sendable {
@@ -38,7 +38,7 @@ package struct LockAcquisition: Sendable {
   private enum Stage { case granting, enqueuing, waiting, reading, renewing }
 
   private var queue: LockQueue
-  private let value: Bytes
+  private let value: Bytes?
   private let slots: Int
   let source: Lease
   private var stage = Stage.granting
@@ -47,11 +47,14 @@ package struct LockAcquisition: Sendable {
   /// The revision at which this request wrote its key.
   private var written: Revision?
   private var own: KeyValue?
+  /// Its key cannot be written, so no retry will need the lease.
+  private var isRejected = false
   /// An older key without a lease, which will never go away by itself.
   private var obstacle: Bytes?
 
-  /// - Parameter value: what others read about the holder; a semaphore has none.
-  package init(_ queue: LockQueue, value: Bytes = [], slots: Int = 1, lease: Lease) {
+  /// - Parameter value: what others read about the holder; a semaphore has none. Nil: a key that
+  ///   exists keeps its value.
+  package init(_ queue: LockQueue, value: Bytes? = [], slots: Int = 1, lease: Lease) {
     self.queue = queue
     self.value = slots == 1 ? value : Array("slots=\(slots)".utf8)[...]
     self.slots = slots
@@ -63,7 +66,7 @@ package struct LockAcquisition: Sendable {
     switch source {
     case .existing(let id): return enqueue(with: id)
     case .new(let id, let timeToLive, let name):
-      let request = Put(key: queue.name + "/".utf8, value: value)
+      let request = Put(key: queue.name + "/".utf8, value: value ?? [])
       let key = name.map { OperationKey(name: $0, of: .putFor(request, timeToLive: timeToLive)) }
       let grant = Command(.lease(.grant(id: id, timeToLive: timeToLive)), key: key)
       return .submit(.write(grant.encoded()[...]))
@@ -75,7 +78,11 @@ package struct LockAcquisition: Sendable {
     do throws(ClientError) {
       return try advance(response)
     } catch {
-      return .failed(error.code == .leaseNotFound ? .positionLost : error)
+      guard error.code == .permissionDenied else {
+        return .failed(error.code == .leaseNotFound ? .positionLost : error)
+      }
+      isRejected = stage == .enqueuing
+      return .failed(.lockDenied(queue.name))
     }
   }
 
@@ -91,9 +98,10 @@ package struct LockAcquisition: Sendable {
     guard let lease else { return nil }
     let unchanged: Comparison.Target
     switch (source, written) {
-    case (.new(_, _, nil), _): return Self.write(.lease(.revoke(lease)))
+    case (.new, _) where isRejected, (.new(_, _, nil), _): return Self.write(.lease(.revoke(lease)))
     case (.new, _): unchanged = .version(1)
     case (.existing, let revision?): unchanged = .modRevision(revision)
+    // The key may be that of an earlier request, or of a retry, which holds the lock.
     case (.existing, nil): return nil
     }
     let range = KeyRange.key(key(of: lease))
@@ -103,6 +111,9 @@ package struct LockAcquisition: Sendable {
           compare: [Comparison(range: range, relation: .equal, target: unchanged)],
           success: [.delete(Delete(range: range))], failure: [])))
   }
+
+  /// Whether the client has a position in the queue to lose.
+  var isQueued: Bool { own != nil }
 
   /// Whether the client's key was in the queue before this request.
   var isReentry: Bool { own.map { $0.version > 1 } ?? false }
@@ -132,7 +143,7 @@ package struct LockAcquisition: Sendable {
       let result = try response.result()
       guard case .transaction(let done) = result.outcome, case .range(let page)? = done.steps.last
       else { throw .unexpectedReply }
-      written = result.revision
+      if case .put? = done.steps.first { written = result.revision }
       return try evaluate(page, at: result.revision)
     case .waiting:
       if case .failed(let error) = response, !error.isOutage, error.code != .compacted {
@@ -156,10 +167,17 @@ package struct LockAcquisition: Sendable {
 
   private mutating func enqueue(with lease: LeaseID) -> Step {
     (self.lease, stage) = (lease, .enqueuing)
-    let put = Put(key: key(of: lease), value: value, lease: lease)
+    let put = Put(key: key(of: lease), value: value ?? [], lease: lease)
+    let steps: [Transaction.Step] = [.put(put), .range(queue.query)]
+    let hasValue = Comparison(range: .key(put.key), relation: .greater, target: .value([]))
     let operation = Command.Operation.transaction(
-      Transaction(compare: [], success: [.put(put), .range(queue.query)], failure: []))
-    do throws(ClientError) { try operation.checkSizes() } catch { return .failed(error) }
+      value == nil
+        ? Transaction(compare: [hasValue], success: [.range(queue.query)], failure: steps)
+        : Transaction(compare: [], success: steps, failure: []))
+    do throws(ClientError) { try operation.checkSizes() } catch {
+      isRejected = true
+      return .failed(error)
+    }
     return .submit(Self.write(operation))
   }
 
@@ -210,8 +228,16 @@ package struct LockAcquisition: Sendable {
 }
 
 extension ClientError {
+  fileprivate static func lockDenied(_ name: Bytes) -> ClientError {
+    ClientError(
+      .permissionDenied,
+      "this needs read and write permission for the prefix '\(String(decoding: name, as: UTF8.self))/' "
+        + "and for all keys of the lease; root can permit it: `kvctl role permit`",
+      outcome: .notApplied, retryable: false)
+  }
+
   fileprivate static let positionLost = ClientError(
     .leaseNotFound,
-    "the position in the queue was lost because its lease expired; retry with a new Idempotency-Key",
+    "the position in the queue was lost, because its lease expired; use a new Idempotency-Key",
     outcome: .notApplied, retryable: true)
 }

@@ -70,6 +70,10 @@ package final class LockWaiter {
       {
         return scope.schedule(after: Limits.retryDelay) { self.submit(call, failingSince: since) }
       }
+      // After an outage all waiters of a node read the queue at once.
+      if case .failed(let error) = reply.body, error.code == .overloaded, acquisition.isQueued {
+        return scope.scheduleRetry { self.submit(call, failingSince: nil) }
+      }
       run(acquisition.handle(reply.body))
     }
   }

@@ -61,15 +61,10 @@ extension ClientError {
     .timeout, "the request timed out; retry it, or allow more time", outcome: .notApplied,
     retryable: true)
 
-  /// Input that no retry can make valid.
-  package static func badRequest(_ message: String) -> ClientError {
-    ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
-  }
-
   /// Whether the cluster is between two leaders, or this node has lost contact with it.
   var isOutage: Bool {
     [.notLeader, .noQuorum, .timeout, .connectionLost, .starting, .stopping, .transferring]
-      .contains(code)
+      .contains(code) && self != .notMember
   }
 
   var isDenial: Bool { code == .unauthenticated || code == .permissionDenied }

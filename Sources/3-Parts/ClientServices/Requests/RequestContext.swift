@@ -94,6 +94,13 @@ package final class RequestContext {
     unregister = onEnd(cancel)
   }
 
+  /// Runs `body` after a random delay, so that the requests that an overload rejected spread out.
+  func scheduleRetry(_ body: @escaping () -> Void) {
+    let delay = Limits.retryDelay.nanoseconds
+    let jitter = services.environment.randomNumber() % (4 * delay)
+    schedule(after: TimeSpan(nanoseconds: delay + jitter), body)
+  }
+
   /// Sends one call to the node. After the deadline it fails without being sent.
   package func submit(
     _ request: ClientRequest, minIndex: LogIndex? = nil,

@@ -62,7 +62,8 @@ package final class WatchSubscription: Subscriber {
 
   /// Makes the watch report its revision as soon as it has caught up.
   package func requestProgress() {
-    if let subscription { subscription.askProgress() } else { owesProgress = true }
+    owesProgress = true
+    subscription?.askProgress()
   }
 
   /// Ends it before its request ends.
@@ -104,6 +105,7 @@ package final class WatchSubscription: Subscriber {
     switch news {
     case .reply(let reply):
       if case .failed(let error) = reply.body { return finish(error) }
+      if case .progress = reply.body { owesProgress = false }
       isSettled = true
       let consumer = consumer.take()
       if case .awaitChange = call.request { context.end() }

@@ -63,8 +63,8 @@ package struct WebSession: Sendable {
 
 /// Which sessions this node has renewed lately, so that only some page views are writes.
 ///
-/// A session's lease is an eighth longer than its TTL, and the first use after such an eighth renews
-/// it. So it lives for at least its TTL after each use.
+/// A session's lease is an eighth longer than its TTL, and the first use after such an eighth
+/// renews it. So it lives for at least its TTL after each use.
 struct SessionRenewals {
   private var due = ChunkedMap<LeaseID, Instant>()
 

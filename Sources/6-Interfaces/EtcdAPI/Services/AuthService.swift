@@ -46,7 +46,7 @@ enum AuthService {
     guard !request.first.isEmpty else { throw .noUserName }
     context.request.addUser(
       request.first, password: request.hasNoPassword ? nil : request.password, roles: [],
-      context.acknowledge(answer))
+      WriteOptions(), context.acknowledge(answer))
   }
 
   static func changePassword(
@@ -54,7 +54,7 @@ enum AuthService {
   ) throws(Status) {
     let request = try AuthRequest(message)
     context.request.setPassword(
-      of: request.first, to: request.password, context.acknowledge(answer))
+      of: request.first, to: request.password, WriteOptions(), context.acknowledge(answer))
   }
 
   static func user(

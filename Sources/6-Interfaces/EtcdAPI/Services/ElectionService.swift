@@ -8,7 +8,7 @@ enum ElectionService {
   static func lock(
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    acquire(try CampaignRequest(message), context, answer) { grant, writer in
+    acquire(try CampaignRequest(message), value: nil, context, answer) { grant, writer in
       writer.write(2, grant.key)
     }
   }
@@ -16,7 +16,8 @@ enum ElectionService {
   static func campaign(
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    acquire(try CampaignRequest(message), context, answer) { grant, writer in
+    let request = try CampaignRequest(message)
+    acquire(request, value: request.value, context, answer) { grant, writer in
       LeaderKey(
         name: grant.name, key: grant.key, revision: Int64(bitPattern: grant.token.number),
         lease: Int64(bitPattern: grant.lease.number)
@@ -25,7 +26,8 @@ enum ElectionService {
   }
 
   private static func acquire(
-    _ request: CampaignRequest, _ context: CallContext, _ answer: @escaping UnaryCall.Answer,
+    _ request: CampaignRequest, value: Bytes?, _ context: CallContext,
+    _ answer: @escaping UnaryCall.Answer,
     render: @escaping (LockAcquisition.Grant, inout FieldWriter) -> Void
   ) {
     let lease: LockAcquisition.Lease =
@@ -34,7 +36,7 @@ enum ElectionService {
         context.request.services.newLeaseID(), timeToLive: Limits.sessionSeconds * 1000,
         idempotencyKey: nil)
       : .existing(LeaseID(UInt64(bitPattern: request.lease)))
-    let acquisition = LockAcquisition(request.queue, value: request.value, lease: lease)
+    let acquisition = LockAcquisition(request.queue, value: value, lease: lease)
     LockWaiter.acquire(acquisition, LockWaiter.Options(), in: context.request) { result in
       answer(
         result.mapError(Status.init).map { grant in

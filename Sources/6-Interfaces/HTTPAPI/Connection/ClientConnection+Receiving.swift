@@ -266,7 +266,10 @@ extension ClientConnection {
         newest.state = .answered(.own(request, answer))
         settle()
       case .downloads(let wish):
-        stream(SnapshotDownload(try wish(request), from: server))
+        let wish = try wish(request)
+        server.services.audit?.record(
+          AuditEvent(user: request.caller?.name, action: "download a snapshot", outcome: "started"))
+        stream(SnapshotDownload(wish, from: server))
       }
     } catch {
       refuseNewest(Refusal(error))

@@ -101,7 +101,7 @@ struct ResponseHead {
       text.append(Array(allow.utf8))
     }
     if let (position, size) = snapshot {
-      text.append("\r\nX-Snapshot-Term: ", position.term.number)
+      text.append("\r\nX-Accel-Buffering: no\r\nX-Snapshot-Term: ", position.term.number)
       text.append("\r\nX-Snapshot-Index: ", position.index.number)
       text.append("\r\nX-Snapshot-Size: ", size)
     }

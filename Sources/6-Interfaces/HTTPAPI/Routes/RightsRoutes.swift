@@ -30,7 +30,7 @@ enum RightsRoutes {
       ) { request, limits throws(ClientError) in
         let body = try RightsBody(request.body, taking: [.password], like: #"{"password":"…"}"#)
         return try request.serve(limits, as: .rightsChanged) {
-          $0.enableAuthentication(rootPassword: body[.password], $1)
+          $0.enableAuthentication(rootPassword: body[.password], request.writeOptions, $1)
         }
       },
       Route(.post, "/v1/auth/disable", "nobody needs to sign in any more") {
@@ -68,7 +68,7 @@ enum RightsRoutes {
         request.body, taking: [.name, .password, .roles], like: #"{"name":"ann","password":"…"}"#)
       let user = try body.text(.name)
       return try request.serve(limits, as: .rightsChanged) {
-        $0.addUser(user, password: body[.password], roles: body.roles, $1)
+        $0.addUser(user, password: body[.password], roles: body.roles, request.writeOptions, $1)
       }
     },
     Route(.delete, "/v1/users/{name}", "the user gets in no more, and open watches end") {
@@ -81,7 +81,7 @@ enum RightsRoutes {
     ) { request, limits throws(ClientError) in
       let body = try RightsBody(request.body, taking: [.password], like: #"{"password":"…"}"#)
       return try request.serve(limits, as: .rightsChanged) {
-        $0.setPassword(of: request.name, to: body[.password] ?? [], $1)
+        $0.setPassword(of: request.name, to: body[.password] ?? [], request.writeOptions, $1)
       }
     },
     Route(.post, "/v1/users/{name}/grant", #"`{"role":"web"}`: the user gets the role"#) {

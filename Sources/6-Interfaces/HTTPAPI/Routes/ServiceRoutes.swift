@@ -35,7 +35,7 @@ enum ServiceRoutes {
       }
       let move = ServiceOperation.move(try request.address(), to: NodeID(node))
       return try request.serve(limits, as: .serviceChanged) {
-        $0.changeAddresses(move, naming: NodeID(node), $1)
+        $0.changeAddresses(move, naming: NodeID(node), request.writeOptions, $1)
       }
     },
     Route(
@@ -44,7 +44,7 @@ enum ServiceRoutes {
     ) { request, limits throws(ClientError) in
       let node = try request.member()
       return try request.serve(limits, as: .serviceChanged) {
-        $0.changeAddresses(.drain(node, true), naming: node, $1)
+        $0.changeAddresses(.drain(node, true), naming: node, request.writeOptions, $1)
       }
     },
     Route(.post, "/v1/cluster/members/{id}/undrain", "the member takes its part again") {

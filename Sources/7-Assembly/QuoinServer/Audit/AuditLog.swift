@@ -7,8 +7,8 @@ import Logging
 import NIOPosix
 internal import Synchronization
 
-/// The audit log of this node: a line of JSON for each event, in a file that rotates. A thread of its
-/// own writes it, so a failing disk stops nothing else.
+/// The audit log of this node: a line of JSON for each event, in a file that rotates. A thread of
+/// its own writes it, so a failing disk stops nothing else.
 final class AuditLog: AuditSink, Sendable {
   /// The file and four before it are kept.
   private static let bytesOfFile = 64 << 20
@@ -73,11 +73,16 @@ final class AuditLog: AuditSink, Sendable {
     json.name("user")
     if let user = event.user { json.value(user) } else { json.null() }
     json.member("asks", event.action)
-    if !event.keys.isEmpty {
-      json.name("keys")
+    if let detail = event.detail { json.member("detail", detail) }
+    func list(_ name: StaticString, _ text: (Bytes) -> String) {
+      json.name(name)
       json.beginArray()
-      for key in event.keys { json.value(String(decoding: key, as: UTF8.self)) }
+      for key in event.keys { json.value(text(key)) }
       json.endArray()
+    }
+    if !event.keys.isEmpty { list("keys") { String(decoding: $0, as: UTF8.self) } }
+    if event.keys.contains(where: { String(validating: $0, as: UTF8.self) == nil }) {
+      list("keys_b64") { Data($0).base64EncodedString() }
     }
     json.member("outcome", event.outcome)
     json.endObject()
