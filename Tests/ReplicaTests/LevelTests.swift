@@ -45,7 +45,8 @@ struct LevelTests {
   func unknown() throws {
     var (trio, leader, _) = Trio.led()
     let before = trio[leader].replica.store.appliedIndex
-    trio[leader].replica.proposals.append(Proposal(ticket: 0, payload: .level(Level(200))))
+    trio[leader].replica.state.queue.proposals.append(
+      Proposal(ticket: 0, payload: .level(Level(200))))
     trio.step(leader, .timePassed)
     trio.pass(.milliseconds(50))
     #expect(trio[leader].fault == .unknownLevel(Level(200), at: before.next))

@@ -1,3 +1,4 @@
+import ClientProtocol
 import Determinism
 import RaftCore
 import RaftTypes
@@ -26,5 +27,33 @@ struct OldCopyTests {
       }
     }
     #expect(fault == .oldCopy(OldCopy(acknowledged: acknowledged, end: copy.last.index)))
+  }
+
+  /// Neither node has a record of the removal, so neither can know better (decision 20).
+  @Test(
+    "known limit: with a removed node that still runs, it elects a second leader",
+    arguments: [true, false])
+  func secondLeader(removedNodeRuns: Bool) {
+    var (trio, leader, followers) = Trio.led()
+    let (old, removed) = (followers[0], followers[1])
+    let copy = trio[old].storage
+    trio.isolate(removed)
+    for node in [removed, old] {
+      _ = trio.call(leader, .changeMembership(.remove(NodeID(UInt64(node)))))
+      trio.pass(.seconds(1))
+    }
+    #expect(trio[leader].replica.core.membership?.voters == [NodeID(UInt64(leader))])
+    trio.kill(old)
+    trio[old].storage = copy
+    if !removedNodeRuns { trio.kill(removed) }
+    trio.heal()
+    trio.isolate(leader)
+    trio.start(old)
+    trio.pass(.seconds(3))
+    let writers = (1...3).filter { node in
+      let tag = trio.call(node, .put("a", "\(node)"))
+      return trio[node].replica.core.isLeader && trio.isWritten(node, tag)
+    }
+    #expect(writers.contains(leader) && writers.count == (removedNodeRuns ? 2 : 1))
   }
 }

@@ -60,7 +60,7 @@ struct QuietMarkTests {
     var turns = 0
     while trio.now < due {
       trio.pass(.milliseconds(5))
-      turns += trio[leader].replica.nextDeadline <= trio.now ? 1 : 0
+      turns += trio[leader].nextDeadline <= trio.now ? 1 : 0
     }
     trio.pass(.milliseconds(50))
     #expect(trio[leader].replica.core.snapshot != nil)

@@ -81,12 +81,12 @@ struct ReadTests {
       _ = trio.send(leader, .get("a", .stale), minIndex: LogIndex(.max), timeout: 1)
     }
     let patient = trio.send(leader, .get("a", .stale), minIndex: LogIndex(.max), timeout: 1000)
-    #expect(trio[leader].replica.ready.count == 51)
+    #expect(trio[leader].replica.requests.waitingReads.count == 51)
     trio.pass(.milliseconds(50))
-    #expect(trio[leader].replica.ready.count == 1)
+    #expect(trio[leader].replica.requests.waitingReads.count == 1)
     #expect(trio.error(leader, patient) == nil)
     trio.pass(.seconds(1))
-    #expect(trio[leader].replica.ready.isEmpty)
+    #expect(trio[leader].replica.requests.waitingReads.isEmpty)
     #expect(trio.error(leader, patient)?.code == .timeout)
   }
 

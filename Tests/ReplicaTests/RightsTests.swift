@@ -158,7 +158,7 @@ struct RightsTests {
   func ownCommands() throws {
     var (trio, leader, _) = closed()
     change(&trio, leader, [.disable])
-    let command = try Command(decoding: trio[leader].replica.ownCommand(.timePasses))
-    #expect(command.caller == .cluster)
+    let proposal = trio[leader].replica.state.ownProposal(.timePasses)
+    #expect(proposal.payload == .command(Command(.timePasses, caller: .cluster).encoded()[...]))
   }
 }

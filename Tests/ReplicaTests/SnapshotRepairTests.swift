@@ -34,7 +34,7 @@ struct SnapshotRepairTests {
 
   /// Lets so much time pass that whoever was asked has not answered in time.
   private mutating func wait() -> ReplicaEffects {
-    trio.now = trio.now + trio[1].replica.settings.consensus.electionMost
+    trio.now = trio.now + trio[1].replica.state.settings.consensus.electionMost
     return turn(.timePassed)
   }
 

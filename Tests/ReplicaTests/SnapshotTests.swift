@@ -42,7 +42,7 @@ struct SnapshotTests {
     #expect(!trio[leader].replica.hasApplied)
     _ = trio.call(leader, .takeSnapshot)
     #expect(!trio[leader].replica.hasApplied)
-    #expect(trio[leader].replica.markTold == trio[leader].replica.marking.newest)
+    #expect(trio[leader].replica.markTold == trio[leader].replica.snapshots.marking.newest)
     #expect(trio[leader].replica.markTold != nil)
   }
 
@@ -86,7 +86,7 @@ struct SnapshotTests {
     var (trio, leader, followers) = Trio.led()
     trio.isolate(leader)
     _ = trio.call(leader, .takeSnapshot, timeout: 100)
-    #expect(trio[leader].replica.marking.isProposed)
+    #expect(trio[leader].replica.snapshots.marking.isProposed)
     trio.pass(.seconds(2))
     #expect(!trio[leader].replica.core.isLeader)
     let successor = try #require(followers.first { trio[$0].replica.core.isLeader })
@@ -203,10 +203,11 @@ struct SnapshotTests {
     let received = try twoSnapshots(of: leader, &trio)
     for chosen in received {
       var replica = trio[followers[0]].replica
-      for (descriptor, state) in received { replica.snapshotLoaded(descriptor, state) }
-      replica.install(chosen.0)
+      var snapshots = Snapshots()
+      for (descriptor, store) in received { snapshots.loaded(descriptor, store, &replica.state) }
+      snapshots.install(chosen.0, &replica.state)
       #expect(replica.store.appliedIndex == chosen.0.position.index)
-      #expect(replica.loaded.isEmpty)
+      #expect(snapshots.received.isEmpty)
     }
   }
 

@@ -1,5 +1,5 @@
 internal import BinaryCodec
-internal import ClientProtocol
+package import ClientProtocol
 package import Determinism
 package import KeyValueStore
 internal import PeerProtocol
@@ -7,336 +7,431 @@ package import RaftCore
 package import RaftTypes
 internal import VirtualIP
 
-/// One whole node as a synchronous value: consensus, state machine, its clients' calls, and the
-/// address. All inputs of a turn go in together; what must be done comes out.
+/// A whole node as a synchronous value. All inputs of an event-loop iteration go in together, and
+/// what must be done comes out.
 ///
-/// It reads no clock and opens no file or socket. Threads and ports are one floor above, and a
-/// simulator can replace them. Owned by the replica loop; nothing else touches it.
+/// It reads no clock and opens no file or socket, so a simulator can run it. Each part keeps its
+/// state private; this type only routes inputs and the output of consensus to them.
 package struct Replica: Sendable {
-  package let settings: ReplicaSettings
-  package internal(set) var core: RaftNode
-  package internal(set) var store: Store
-  var ownership: AddressOwnership
-  var hold: AddressHold
-  var absence = AddressAbsence()
-  /// This node's own connections through the address.
-  var sharing: FlowSharing
-  /// The connections of the holder, when that is another node.
-  var inherited = FlowTable()
-  var tickling = Tickling()
-  var fitness: Fitness
-  var services: Services
+  package internal(set) var state: ReplicaState
+  private(set) var requests: Requests
+  private(set) var snapshots = Snapshots()
+  private var watches = Watches()
+  private var members = Members()
+  private var statuses = StatusCollector()
+  private var address: ClusterAddress
+  private var services: ServiceAddresses
+  private var permissions = PermissionMonitor()
+  private var upkeep: Upkeep
+  private var fitness: Fitness
+  private var ballots = BallotBarrier()
+  private var logClock = LogClock()
 
-  // Clients.
-  var calls = CallTable()
-  /// Added to every ticket that is sent to another node. Tickets begin at the same number in every
-  /// process, and an answer to a call of an earlier one may still be under way (pitfall 60).
-  let lifeMark: UInt64
-  var writes = PendingWrites()
-  /// Calls that wait for a leader, and when to look again.
-  var queued: [Ticket] = []
-  var lookAgain = Instant.distantFuture
-  var deposed = DeposedLeaders()
-  /// Reads that wait until an index is applied.
-  var ready: [ReadReady] = []
-  /// Long reads that are under way on another thread.
-  var scans = 0
-  var gatherings = SortedMap<Ticket, Gathering>()
-  var watches = WatchTable()
-
-  var rights = RightsKeeping()
-
-  // Storage.
-  /// Frames that may leave only once the ballots in flight are durable.
-  var held: [Outbound] = []
-  var ballotsInFlight = 0
-  var diskIsFull = false
-  var backupFault: String?
-  var diskBytes: UInt64 = 0
-  package internal(set) var memoryIsShort = false
-
-  // Snapshots.
-  var marking = Marking()
-  /// Received states, until this turn's step of consensus installs one.
-  var loaded: [(SnapshotDescriptor, Store)] = []
-  var cluster: ClusterID?
-  /// The damaged snapshot file that is being mended.
-  var repair: SnapshotRepair?
-
-  // What ends by itself.
-  var history: HistoryKeeping
-  /// When the newest entries were applied.
-  var lastApplied: Instant
-
-  var copies = MemberCopies()
-  var stopping: Instant?
-  var reported: ReplicaEvent?
-  var connectedTo: Reach?
-  /// What peers have said that they understand.
-  var levels = SortedMap<NodeID, Level>()
-  /// On which disks peers were met last, until this node leads and finds them in the membership.
-  var disksMet = SortedMap<NodeID, DiskIncarnation>()
-
-  // This turn.
-  var now: Instant
-  var wallClock = LogTime.zero
-  var logClock = LogClock()
-  var leaseClock = LeaseClock()
-  var inputs: [Input] = []
-  /// Consensus has yet to hear what was applied.
-  var hasApplied = false
-  /// The newest mark that consensus was told of.
-  var markTold: StateMark?
-  var proposals: [Proposal] = []
-  var reads: [Ticket] = []
-  var readsByLease: [Ticket] = []
-  /// Reads of this node's life that a lease answered.
+  /// Consensus has yet to be told what was applied.
+  private(set) var hasApplied = false
+  /// The newest mark that consensus knows of.
+  private(set) var markTold: StateMark?
+  private var reported: ReplicaEvent?
+  /// Reads that were served from a lease, since the start.
   package private(set) var leaseReads: UInt64 = 0
-  /// Entries of this node's life that were read back from its log's files.
+  /// Entries that were read back from the log's files, since the start.
   package private(set) var recalledEntries: UInt64 = 0
-  var effects = ReplicaEffects()
 
   /// - Parameters:
   ///   - store: the state of the recovered snapshot; empty without one.
-  ///   - seed: for election timeouts; another one for every start.
-  ///   - began: when this life began, if before `now`; see `RaftNode`.
+  ///   - seed: for election timeouts; a different one for every start.
+  ///   - began: when the process started, if before `now`; see `RaftNode`.
   package init(
     settings: ReplicaSettings, recovered: Recovered, store: Store, seed: UInt64, at now: Instant,
     since began: Instant? = nil
   ) {
-    self.settings = settings
-    self.store = store
-    self.now = now
     var dice = Dice(seed: ~seed)
-    lifeMark = dice.next()
-    ownership = AddressOwnership(lease: settings.consensus.electionLeast.shortened, at: now)
-    hold = AddressHold(settings.addressTerms)
-    sharing = FlowSharing(pace: settings.consensus.heartbeat)
+    requests = Requests(idOffset: dice.next())
+    address = ClusterAddress(settings, at: now)
+    services = ServiceAddresses(settings, life: dice.next())
+    upkeep = Upkeep(settings.history, at: now)
     fitness = Fitness(settings.consensus)
-    services = Services(settings, life: dice.next())
-    history = HistoryKeeping(settings.history)
-    lastApplied = now
-    cluster = settings.cluster ?? recovered.snapshot?.cluster
-    core = RaftNode(
+    let core = RaftNode(
       id: settings.id, settings: settings.consensus, recovered: recovered, seed: seed, at: now,
       since: began)
-    core.claim = hold.claim(by: settings.id)
-    if let snapshot = core.snapshot {
-      let mark = StateMark(index: snapshot.position.index, hash: store.stateHash)
-      marking.reached(mark, diskBytes: 0)
+    state = ReplicaState(
+      settings: settings, core: core, store: store,
+      cluster: settings.cluster ?? recovered.snapshot?.cluster, now: now)
+    address.publishClaim(&state)
+    if let snapshot = state.core.snapshot {
+      snapshots.reachedMark(snapshot.position.index, &state)
       hasApplied = true
     }
   }
 
-  /// Lets everything of one turn happen and says what to do about all of it at once.
+  /// Processes the inputs of one event-loop iteration.
   ///
-  /// - Parameter wallClock: for the log time of entries this node proposes; may jump, the log's
-  ///   goes on (`LogClock`).
-  /// - Precondition: `now` never falls.
+  /// - Parameter wallClock: for the log time of entries that this node proposes. It may jump; see
+  ///   `LogClock`.
+  /// - Precondition: `now` never decreases.
   package mutating func step(
-    _ turn: [ReplicaInput], at now: Instant, wallClock: LogTime
+    _ inputs: [ReplicaInput], at now: Instant, wallClock: LogTime
   ) -> ReplicaEffects {
-    self.now = now
-    self.wallClock = wallClock
-    if let action = ownership.pass(at: now) { carryOut(action) }
-    for input in turn { take(input) }
+    state.now = now
+    state.wallClock = wallClock
+    address.passTime(&state)
+    for input in inputs { take(input) }
     passDeadlines()
     repeat { stepCore() } while hasInputs
-    tendServices()
-    tendAddress()
+    if services.tend(&requests, &state) { while hasInputs { stepCore() } }
+    address.tend(&state)
     tendFitness()
-    tendAbsence()
-    tendRights()
-    shareFlows()
+    address.reportAbsence(&state)
+    if permissions.tend(&state) { watches.cutOffChanged(&state) }
+    address.shareFlows(&state)
     report()
-    effects.nextDeadline = nextDeadline
-    var done = ReplicaEffects()
-    swap(&done, &effects)
-    return done
+    state.effects.nextDeadline = nextDeadline()
+    var effects = ReplicaEffects()
+    swap(&effects, &state.effects)
+    return effects
   }
 
-  /// Open watches and waits for a change.
-  package var watchCount: Int { watches.count }
-
-  /// Whether it was told to stop; a leader hands over then.
-  package var isStopping: Bool { stopping != nil }
-
-  /// When the replica wants to be stepped again, at the latest.
-  package var nextDeadline: Instant {
-    var next = min(core.nextDeadline, calls.nextDeadline, lookAgain, ownership.nextDeadline)
-    next = min(next, fitness.nextDeadline(after: now))
-    next = min(next, sharing.nextDeadline, tickling.nextDeadline, watches.nextDeadline)
-    for gathering in gatherings.values { next = min(next, gathering.deadline) }
-    if let stopping { next = min(next, stopping) }
-    if let repair { next = min(next, repair.deadline) }
-    if let quietMark { next = min(next, quietMark) }
-    next = min(next, rights.nextDeadline, deposed.deadline)
-    return min(next, nextUpkeep, services.nextDeadline(hasLeader: core.leader != nil))
+  private mutating func nextDeadline() -> Instant {
+    var next = min(state.core.nextDeadline, requests.nextDeadline, address.nextDeadline)
+    next = min(next, fitness.nextDeadline(after: state.now), watches.nextDeadline)
+    next = min(next, statuses.nextDeadline, state.stopDeadline ?? .distantFuture)
+    next = min(next, snapshots.nextDeadline(&state), permissions.nextDeadline)
+    return min(next, upkeep.nextDeadline(&state), services.nextDeadline(&state))
   }
+
+  private mutating func passDeadlines() {
+    requests.passDeadlines(&state)
+    watches.passDeadlines(&state)
+    if state.now >= statuses.nextDeadline {
+      for ticket in statuses.expired(at: state.now) { respondWithStatus(ticket) }
+    }
+    snapshots.passDeadlines(&state)
+    upkeep.passDeadlines(&state)
+  }
+
+  // MARK: Inputs
 
   private mutating func take(_ input: ReplicaInput) {
     switch input {
     case .frame(let frame, let peer): receive(frame, from: peer)
     case .linkLost(let peer, let loss): linkLost(peer, loss)
     case .peerDisk(let peer, let disk):
-      sharing.repeatAll()
-      disksMet[peer] = disk
-      inputs.append(.peerDisk(peer, disk))
-    case .peerLevel(let peer, let level): levels[peer] = level
-    case .backupFault(let fault): backupFault = fault
-    case .copyMet(let node, let address): copies.met(node, at: address, now)
-    case .unsent(let frame, let peer): notSent(frame, to: peer)
+      address.peerConnected()
+      state.rejectingPeers.removeAll { $0 == peer }
+      members.met(peer, on: disk, &state)
+    case .rejected(let peer):
+      if !state.rejectingPeers.contains(peer) { state.rejectingPeers.append(peer) }
+    case .peerLevel(let peer, let level): members.met(peer, supporting: level)
+    case .backupFault(let fault): statuses.backupFault = fault
+    case .copyMet(let id, let address): statuses.copies.met(id, at: address, state.now)
+    case .unsent(let frame, let peer): requests.notSent(frame, to: peer, &state)
     case .call(let call, let tag):
-      marking.called(at: now, settings.limits)
-      begin(call, .local(tag: tag))
-    case .scanned(let ticket, let reply): scanned(ticket, reply)
-    case .subscribe(let call, let tag): subscribe(call, tag)
-    case .wantsNews(let tag): wantsNews(tag)
-    case .wantsProgress(let tag): wantsProgress(tag)
-    case .unsubscribe(let tag): unsubscribe(tag)
-    case .changesFound(let tag, let result): found(tag, result)
-    case .ballotSaved(let ballot): ballotSaved(ballot)
+      snapshots.noteRequest(&state)
+      requests.begin(call, .local(tag: tag), &state)
+    case .scanned(let ticket, let reply): requests.scanned(ticket, reply, &state)
+    case .subscribe(let call, let tag):
+      watches.subscribe(call, tag, after: requests.newestRelayed, &state)
+    case .wantsNews(let tag): watches.requestNext(tag, &state)
+    case .wantsProgress(let tag): watches.requestProgress(tag, &state)
+    case .unsubscribe(let tag): watches.unsubscribe(tag)
+    case .changesFound(let tag, let result): watches.found(tag, result, &state)
+    case .ballotSaved(let ballot): ballots.saved(ballot, &state)
     case .logSynced(let completion):
-      fitness.synced(completion.sequence, at: now)
-      inputs.append(.logDurable(completion))
-    case .diskFull(let full): diskIsFull = full
-    case .memoryShort(let isShort): memoryIsShort = isShort
-    case .diskUsage(let bytes):
-      diskBytes = bytes
-      marking.uses(diskBytes: bytes)
-    case .snapshotWritten(let snapshot, let bytes): snapshotWritten(snapshot, bytes)
-    case .snapshotFailed(let position): snapshotFailed(position)
-    case .chunkRead(let chunk, let peer): chunkRead(chunk, peer)
-    case .snapshotDamaged(let position): snapshotIsDamaged(position)
-    case .recordDamaged(let first, let last): recordIsDamaged(first, last)
+      fitness.synced(completion.sequence, at: state.now)
+      state.queue.inputs.append(.logDurable(completion))
+    case .diskFull(let isFull): state.diskIsFull = isFull
+    case .memoryShort(let isShort): state.memoryIsShort = isShort
+    case .diskUsage(let bytes): snapshots.noteDiskUsage(bytes, &state)
+    case .snapshotWritten(let snapshot, let bytes):
+      snapshots.written(snapshot, bytes, &requests, &state)
+    case .snapshotFailed(let position): snapshots.failed(position, &requests, &state)
+    case .chunkRead(let chunk, let peer): snapshots.send(chunk, to: peer, &state)
+    case .snapshotDamaged(let position): snapshots.repairer.begin(position, &state)
+    case .recordDamaged(let first, let last): state.repairRecord(first, last)
     case .recalled(let recall, let entries):
       recalledEntries += UInt64(entries.count)
-      inputs.append(.recalled(recall, entries))
-    case .mending(let position, let progress): mending(position, progress)
-    case .pieceRead(let piece, let peer): send(.pieceReply(piece), to: peer)
+      state.queue.inputs.append(.recalled(recall, entries))
+    case .mending(let position, let progress):
+      snapshots.repairer.progressed(position, progress, &state)
+    case .pieceRead(let piece, let peer): state.send(.pieceReply(piece), to: peer)
     case .chunkStored(let position, let received):
-      inputs.append(.chunkStored(position, received: received))
-    case .snapshotLoaded(let snapshot, let store): snapshotLoaded(snapshot, store)
-    case .address(let event): address(event)
+      state.queue.inputs.append(.chunkStored(position, received: received))
+    case .snapshotLoaded(let snapshot, let store): snapshots.loaded(snapshot, store, &state)
+    case .address(let event): address.hostReported(event, &fitness, &state)
     case .addressObstacle(let obstacle): fitness.found(obstacle)
-    case .flows(let opened, let closed): flowsChanged(opened: opened, closed: closed)
-    case .addressTerms(let terms): addressTermsChanged(terms)
-    case .service(let address, let event):
-      services.holder?.happened(event, to: address, at: now)
-    case .serviceSlack(let slack): services.holder?.slack = slack
+    case .flows(let opened, let closed): address.flowsChanged(opened: opened, closed: closed)
+    case .addressTerms(let terms): address.termsChanged(terms, &state)
+    case .service(let address, let event): services.happened(event, to: address, at: state.now)
+    case .serviceSlack(let slack): services.setSlack(slack)
     case .timePassed: break
     case .stop: stop()
     }
   }
 
-  // Consensus is told of applied entries in the next turn, which saves a second step for each
-  // write. A new mark is told at once, because others may wait for it.
-  var hasInputs: Bool {
-    !inputs.isEmpty || !proposals.isEmpty || !reads.isEmpty || !readsByLease.isEmpty
-      || (hasApplied && markTold != marking.newest)
+  private mutating func receive(_ frame: PeerFrame, from peer: NodeID) {
+    switch frame {
+    case .raft(let envelope):
+      // A message that names another sender than its connection's is dropped.
+      if envelope.from == peer { state.queue.inputs.append(.received(envelope)) }
+      if case .heartbeatReply = envelope.message { members.heard(from: peer, &state) }
+    case .forward(let call): requests.receiveForwarded(call, from: peer, &state)
+    case .forwardReply(let reply): requests.relay(reply, from: peer, &state)
+    case .statusRequest(let request):
+      let report = ownReport.answer(to: request.bytes)
+      state.send(.statusReply(PeerCall(id: request.id, bytes: report)), to: peer)
+    case .statusReply(let reply):
+      let ticket = requests.ticket(ofRemote: reply.id)
+      if statuses.receive(reply.bytes, from: peer, for: ticket, &state) {
+        respondWithStatus(ticket)
+      }
+    case .pieceRequest(let request): state.effects.snapshots.append(.readPiece(request, for: peer))
+    case .pieceReply(let piece): snapshots.repairer.receive(piece, from: peer, &state)
+    case .addressReleased(let term): address.wasReleased(in: term, by: peer)
+    case .holdReleased(let number): services.wasReleased(number, by: peer)
+    case .flows(let update): address.receive(update)
+    }
   }
 
-  /// One step of consensus with all inputs of the turn, and its effects in their order.
-  mutating func stepCore() {
+  private mutating func linkLost(_ peer: NodeID, _ loss: LinkLoss) {
+    requests.linkLost(peer, loss, &state)
+    switch loss.direction {
+    case .outgoing: state.queue.inputs.append(.peerReset(peer))
+    case .incoming:
+      guard loss.reset else { return }
+      state.queue.inputs.append(.connectionLost(peer))
+      services.lost(peer)
+    }
+  }
+
+  /// A leader hands over first, so that the others need no election timeout.
+  private mutating func stop() {
+    guard !state.isStopping else { return }
+    state.stopDeadline = state.now + (state.core.isLeader ? state.settings.stopPatience : .zero)
+    if state.core.isLeader { state.queue.inputs.append(.transfer(to: nil)) }
+  }
+
+  // MARK: Requests that other parts carry out
+
+  private mutating func dispatchHandoffs() {
+    while let handoff = requests.takeHandoff() {
+      switch handoff {
+      case .snapshot: snapshots.proposeMark(&state)
+      case .level(let ticket, let level): members.raiseLevel(to: level, ticket, &requests, &state)
+      case .status(let ticket):
+        let id = requests.remoteID(of: ticket)
+        if statuses.begin(ticket, id: id, ownReport, &state) { respondWithStatus(ticket) }
+      case .serviceQuestion(let question, let origin):
+        requests.deliver(services.respond(to: question, of: origin, &state), to: origin, &state)
+      case .serviceResponse(let response): services.receive(response, at: state.now)
+      }
+    }
+  }
+
+  private mutating func respondWithStatus(_ ticket: Ticket) {
+    let behind = members.nodes(behind: .newest, &state)
+    guard let status = statuses.finish(ticket, ownStatus, behindNewest: behind, &state) else {
+      return
+    }
+    requests.finish(ticket, .status(status), &state)
+  }
+
+  // MARK: Consensus
+
+  // Consensus learns of applied entries in the next iteration, which saves a second step for each
+  // write. It learns of a new mark at once, because other nodes may wait for that.
+  private var hasInputs: Bool {
+    !state.queue.isEmpty || requests.hasHandoffs
+      || (hasApplied && markTold != snapshots.newestMark)
+  }
+
+  private mutating func stepCore() {
+    if requests.hasHandoffs { dispatchHandoffs() }
     if hasApplied {
       hasApplied = false
-      markTold = marking.newest
-      inputs.insert(.applied(store.appliedIndex, mark: markTold), at: 0)
+      markTold = snapshots.newestMark
+      state.queue.inputs.insert(.applied(state.store.appliedIndex, mark: markTold), at: 0)
     }
-    var turn = inputs
-    inputs.removeAll(keepingCapacity: true)
-    if !proposals.isEmpty {
-      let time = logClock.read(at: now, date: wallClock, last: store.appliedTime)
-      turn.append(.propose(proposals, time))
-      proposals.removeAll(keepingCapacity: true)
-    }
-    if !reads.isEmpty {
-      turn.append(.read(reads))
-      reads.removeAll(keepingCapacity: true)
-    }
-    if !readsByLease.isEmpty {
-      turn.append(.readByLease(readsByLease))
-      readsByLease.removeAll(keepingCapacity: true)
-    }
-    // A step may end one term as leader and campaign for the next; what is given up belongs to the
+    let time =
+      state.queue.proposals.isEmpty
+      ? .zero : logClock.read(at: state.now, date: state.wallClock, last: state.store.appliedTime)
+    // One step may end a term as leader and campaign for the next; the address belongs to the
     // first.
-    let (before, led) = (core.term, core.isLeader)
-    let done = core.step(turn, at: now)
-    if done.relinquish { relinquish(in: before) }
-    honour(done)
-    // Consensus has installed one of the received states or needs none.
-    if !loaded.isEmpty { loaded = [] }
-    if led, !core.isLeader || core.term != before { marking.ledNoMore() }
+    let (term, wasLeader) = (state.core.term, state.core.isLeader)
+    let output = state.core.step(state.queue.take(proposingAt: time), at: state.now)
+    if output.relinquish { address.relinquish(in: term, &state) }
+    carryOut(output)
+    snapshots.consensusStepped(
+      endingLeadership: wasLeader && (!state.core.isLeader || state.core.term != term))
+    if requests.hasHandoffs { dispatchHandoffs() }
   }
 
-  private mutating func honour(_ done: Effects) {
-    if let ballot = done.ballot {
-      ballotsInFlight += 1
-      effects.storage.append(.ballot(ballot))
+  private mutating func carryOut(_ output: Effects) {
+    if let ballot = output.ballot { ballots.save(ballot, &state) }
+    for write in output.logWrites {
+      fitness.wrote(write.sequence, at: state.now)
+      state.effects.storage.append(.log(write))
     }
-    for write in done.logWrites {
-      fitness.wrote(write.sequence, at: now)
-      effects.storage.append(.log(write))
-    }
-    for envelope in done.messages { send(.raft(envelope), to: envelope.to) }
-    if let seldom = done.seldom {
-      for envelope in seldom.afterBallot {
-        held.append(Outbound(to: envelope.to, frame: .raft(envelope)))
-      }
+    for envelope in output.messages { state.send(.raft(envelope), to: envelope.to) }
+    if let seldom = output.seldom {
+      ballots.hold(seldom.afterBallot)
       if let snapshot = seldom.install { install(snapshot) }
     }
-    for appended in done.appended { wasAppended(appended) }
-    if !done.committed.isEmpty { apply(done.committed) }
-    if let seldom = done.seldom {
-      for refused in seldom.refusedProposals {
-        upkeepWasRefused(refused.ticket)
-        wasRefused(refused)
-      }
-      if let quarantine = seldom.quarantine { quarantined(quarantine) }
-      for refused in seldom.refusedChanges { wasRefused(refused) }
+    for appended in output.appended where !requests.wasAppended(appended) {
+      snapshots.wasAppended(appended.ticket)
     }
-    for read in done.readsReady { isReady(read) }
-    leaseReads += UInt64(done.leaseReads)
-    if let seldom = done.seldom { honour(seldom) }
+    if !output.committed.isEmpty { apply(output.committed) }
+    if let seldom = output.seldom { carryOutRejections(seldom) }
+    for read in output.readsReady { requests.isReady(read, &state) }
+    leaseReads += UInt64(output.leaseReads)
+    if let seldom = output.seldom { carryOut(seldom) }
   }
 
-  /// The rest of what hardly a turn has.
-  private mutating func honour(_ seldom: Shared<Effects.Seldom>) {
-    for refused in seldom.refusedReads { wasRefused(refused) }
-    for chunk in seldom.chunks { effects.snapshots.append(.store(chunk)) }
-    for send in seldom.snapshotSends { effects.snapshots.append(.send(send)) }
-    for recall in seldom.recalls { effects.snapshots.append(.recall(recall)) }
-    if !seldom.restored.isEmpty { restore(seldom.restored) }
-    if let index = seldom.compactThrough { effects.storage.append(.compact(index)) }
-    if seldom.stateWanted { proposeMarkNow() }
-    if seldom.snapshotWanted { cutViewNow() }
-    if let outcome = seldom.transfer { transferEnded(outcome) }
-    if let index = seldom.divergence { effects.fault = .diverged(at: index) }
-    if let copy = seldom.oldCopy { effects.fault = .oldCopy(copy) }
+  private mutating func carryOutRejections(_ seldom: Shared<Effects.Seldom>) {
+    for refused in seldom.refusedProposals {
+      upkeep.wasRejected(refused.ticket, &state)
+      snapshots.wasRejected(refused.ticket, at: state.now)
+      requests.wasRejected(refused, &state)
+    }
+    if let quarantine = seldom.quarantine {
+      state.effects.events.append(.quarantined(quarantine))
+      snapshots.condemn(from: quarantine.found.index, &state)
+      requests.failWaitingReads(&state)
+    }
+    for refused in seldom.refusedChanges { requests.wasRejected(refused, &state) }
   }
 
-  private mutating func ballotSaved(_ ballot: Ballot) {
-    ballotsInFlight -= 1
-    precondition(ballotsInFlight >= 0, "Replica: more ballots saved than given")
-    inputs.append(.ballotDurable(ballot))
-    guard ballotsInFlight == 0 else { return }
-    // All frames that waited depend on this ballot or an earlier one.
-    effects.frames.append(contentsOf: held)
-    held.removeAll(keepingCapacity: true)
+  private mutating func carryOut(_ seldom: Shared<Effects.Seldom>) {
+    for refused in seldom.refusedReads { requests.wasRejected(refused, &state) }
+    for chunk in seldom.chunks { state.effects.snapshots.append(.store(chunk)) }
+    for send in seldom.snapshotSends { state.effects.snapshots.append(.send(send)) }
+    for recall in seldom.recalls { state.effects.snapshots.append(.recall(recall)) }
+    if !seldom.restored.isEmpty { state.rewrite(seldom.restored) }
+    if let index = seldom.compactThrough { state.effects.storage.append(.compact(index)) }
+    if seldom.stateWanted { snapshots.proposeMark(&state) }
+    if seldom.snapshotWanted { snapshots.cutNow(&state) }
+    if let outcome = seldom.transfer { requests.transferEnded(outcome, &state) }
+    if let index = seldom.divergence { state.effects.fault = .diverged(at: index) }
+    if let copy = seldom.oldCopy { state.effects.fault = .oldCopy(copy) }
   }
 
-  mutating func send(_ frame: PeerFrame, to peer: NodeID) {
-    effects.frames.append(Outbound(to: peer, frame: frame))
+  private mutating func apply(_ entries: [Entry]) {
+    for entry in entries {
+      precondition(
+        entry.index == state.store.appliedIndex.next,
+        "Replica: entry \(entry.position) does not follow \(state.store.appliedIndex)")
+      if case .level(let level) = entry.payload, level > .newest {
+        // This binary might misinterpret what follows.
+        state.effects.fault = .unknownLevel(level, at: entry.index)
+        break
+      }
+      let result = state.store.apply(entry)
+      requests.settle(entry.position, result, &state)
+      switch entry.payload {
+      case .command(let bytes): snapshots.noteCommand(size: bytes.count, at: state.now)
+      case .genesis(let cluster, _): state.cluster = cluster
+      case .membership(let membership): state.effects.events.append(.changedMembership(membership))
+      case .termStart, .address: break
+      case .level(let level): state.effects.events.append(.changedLevel(level))
+      case .snapshotMark: snapshots.cut(at: entry, &state)
+      }
+    }
+    if state.settings.makesBackups { state.effects.applied += entries }
+    hasApplied = true
+    upkeep.noteApplied(at: state.now)
+    requests.serveWaitingReads(&state)
+    watches.stateAdvanced(&state)
+    snapshots.proposeMarkIfDue(&state)
   }
 
-  private mutating func passDeadlines() {
-    passTimeouts()
-    resolveForwardedCalls()
-    if now >= lookAgain { offerQueued() }
-    passWatches()
-    closeGatherings()
-    passRepairDeadline()
-    passQuietMark()
-    passUpkeep()
+  private mutating func install(_ snapshot: SnapshotDescriptor) {
+    snapshots.install(snapshot, &state)
+    requests.snapshotInstalled(through: snapshot.position.index, &state)
+    watches.stateReplaced(&state)
+  }
+
+  // MARK: The end of a step
+
+  /// An unfit leader hands over to a fit follower, if there is one. A fit one that has given up its
+  /// term's address for good starts the next term.
+  private mutating func tendFitness() {
+    state.core.isFit =
+      fitness.isFit(at: state.now, diskIsFull: state.diskIsFull) && !services.isDrained
+    guard state.core.isLeader, !state.isStopping, state.now >= fitness.restUntil else { return }
+    let needsNewTerm = address.isSpent(in: state.core.term) && state.core.isAtRest
+    guard state.core.isFit ? needsNewTerm : state.core.hasFitSuccessor else { return }
+    fitness.handsOver(at: state.now)
+    state.queue.inputs.append(.transfer(to: state.core.isFit ? state.settings.id : nil))
+    stepCore()
+  }
+
+  private mutating func report() {
+    let term = state.core.term
+    let event: ReplicaEvent =
+      switch state.core.role {
+      case .leader: .leading(term)
+      case .preCandidate: .leaderless(term)
+      case .candidate: .campaigning(term)
+      case .follower(let follower):
+        follower.leader.map { .following($0, term) } ?? .leaderless(term)
+      }
+    if event != reported {
+      reported = event
+      state.effects.events.append(event)
+      requests.roleChanged(&state)
+    }
+    members.publishPeers(&state)
+    if let deadline = state.stopDeadline, !state.core.isLeader || state.now >= deadline {
+      requests.failAll(&state)
+      watches.endListening(&state)
+      state.effects.stopped = true
+    }
+  }
+}
+
+// What the node shows of itself, without asking other nodes.
+extension Replica {
+  package var ownStamp: ReplyStamp { state.stamp }
+  package var leaderHint: LeaderHint? { state.leaderHint }
+  /// Whether it was told to stop.
+  package var isStopping: Bool { state.isStopping }
+  package var isDiskFull: Bool { state.diskIsFull }
+  package var memoryIsShort: Bool { state.memoryIsShort }
+  package var holdsAddress: Bool { address.isHeld }
+  /// Open watches and waits for a change.
+  package var watchCount: Int { watches.count }
+
+  /// Entries that a leader has reported as committed and this node has not applied. They may not
+  /// even be in its log yet.
+  package var lag: Int { state.core.chosen.distance(from: state.store.appliedIndex) }
+
+  /// Whether `lag` is complete. A new leader's heartbeats name no more than this node has
+  /// acknowledged to it, which at first is nothing.
+  package var hasAppliedInTerm: Bool { state.hasAppliedInTerm }
+
+  /// Why this node could not hold the virtual IP if it led.
+  package var addressObstacle: String? { fitness.obstacle }
+
+  /// Why this node leads without the virtual IP; nil if it holds it, or will soon.
+  package var addressAbsence: String? { address.absenceReason(at: state.now) }
+
+  package var ownStatus: NodeStatus {
+    statuses.ownStatus(state, addressProblem: address.remark(fitness.obstacle, at: state.now))
+  }
+
+  var ownReport: NodeReport {
+    NodeReport(
+      status: ownStatus, holdsAddress: address.isHeld, votersInStep: state.core.votersInStep)
+  }
+
+  /// What a node that has stopped writes, so that its next start need not replay the log.
+  package var lastSnapshot: (SnapshotDescriptor, StoreView)? { snapshots.snapshotAtStop(state) }
+
+  /// Everything that was applied; nil if the state cannot be trusted.
+  package var backup: (SnapshotDescriptor, StoreView)? {
+    let index = state.store.appliedIndex
+    guard state.core.stateIsSound, index > .zero, let term = state.core.log.term(at: index) else {
+      return nil
+    }
+    return state.snapshot(at: LogPosition(term: term, index: index), state.store.appliedTime)
   }
 }

@@ -59,7 +59,7 @@ package struct Scan: Sendable {
   package let deadline: Instant
 
   static let tooLate = ClientError(
-    .timeout, "no answer in time: long ranges are read one after the other; try again",
+    .timeout, "no response in time: long ranges are read one at a time; retry",
     outcome: .notApplied, retryable: true)
 
   /// The answer, of a scan whose turn comes at `now`.
@@ -146,8 +146,8 @@ package struct PeerSet: Hashable, Sendable {
 
 /// What must now be done, in the order of these slots.
 package struct ReplicaEffects: Sendable {
-  /// First: a release must be complete before any frame below leaves, or a successor could claim
-  /// the address while it is held here.
+  /// First: a release must be complete before any frame, write or snapshot job below is carried
+  /// out, or a successor could claim the address while it is held here.
   package var address: [AddressAction] = []
   package var frames: [Outbound] = []
   /// For the storage thread, in this order. The frames above do not wait for it; frames that must
@@ -173,8 +173,7 @@ package struct ReplicaEffects: Sendable {
   package var stopped = false
   /// The process must end at once, with this reason.
   package var fault: ReplicaFault?
-  /// When the replica wants to be stepped again, at the latest: `Replica.nextDeadline`, told here
-  /// because to ask a replica that a loop owns would copy it.
+  /// When the replica must be stepped again, at the latest.
   package internal(set) var nextDeadline = Instant.distantFuture
 
   package init() {}

@@ -17,6 +17,8 @@ package enum ReplicaInput: Sendable {
   case peerDisk(NodeID, DiskIncarnation)
   /// The highest level that this peer and this node both understand.
   case peerLevel(NodeID, Level)
+  /// This peer refused a connection, because it does not know this node as a member.
+  case rejected(by: NodeID)
   /// A second process says that it is this member, on the same disk: the one at this address was
   /// refused, or is why this node was. Repeated while both run.
   case copyMet(NodeID, at: String)

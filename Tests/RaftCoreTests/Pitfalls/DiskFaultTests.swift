@@ -65,6 +65,21 @@ struct DiskFaultTests {
     }
   }
 
+  @Test("pitfall 3: a disk that the membership does not name grants no vote")
+  func unnamedDisk() throws {
+    for (disk, mayVote) in [(100, true), (150, false)] as [(UInt64, Bool)] {
+      var lone = Lone()
+      let recovered = Recovered(
+        ballot: .blank, incarnation: DiskIncarnation(disk), snapshot: nil, base: .origin,
+        slots: [.entry(Lone.genesis(3))])
+      lone.node = RaftNode(id: n1, settings: .lan, recovered: recovered, seed: 1, at: lone.now)
+      lone.now = lone.now + Settings.lan.electionLeast
+      let request = VoteRequest(candidacy: Term(1), lastLog: at(0, 1), isTransfer: false)
+      try lone.receive(.voteRequest(request), term: 1)
+      #expect(lone.effects.voteReplies.contains { $0.granted } == mayVote)
+    }
+  }
+
   @Test("pitfall 67: a slot that rotted counts in votes, and its node does not campaign")
   func rottedTail() throws {
     var lone = Lone(log: [1, 1], ballot: Ballot(term: Term(1), vote: nil), faulty: [3])

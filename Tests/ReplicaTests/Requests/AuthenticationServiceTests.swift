@@ -39,7 +39,8 @@ struct AuthenticationServiceTests {
   private var audited: [String] {
     cluster[cluster.follower].events.map { event in
       let keys = event.keys.map { String(decoding: $0, as: UTF8.self) }
-      return ([event.user ?? "-", event.action] + keys + [event.outcome]).joined(separator: " ")
+      let words = [event.user ?? "-", event.action, event.detail] + keys + [event.outcome]
+      return words.compactMap(\.self).joined(separator: " ")
     }
   }
 
@@ -100,6 +101,22 @@ struct AuthenticationServiceTests {
     #expect(audited == ["ann transaction \(keys.joined(separator: " ")) done"])
   }
 
+  @Test("a change that is rejected is audited with its error, and says what it concerns")
+  func rejections() {
+    _ = write(.put("a1", lease: LeaseID(5)))
+    _ = write(
+      .rights([.permit(role: "r", Permission(.readAndWrite, on: .prefix(Bytes("b".utf8))))]))
+    _ = write(.service(.drain(NodeID(2), true)))
+    cluster.context(at: cluster.follower).submit(.changeMembership(.remove(NodeID(2)))) { _ in }
+    cluster.pass(.milliseconds(50))
+    #expect(
+      audited == [
+        "ann put a1 lease_not_found", "ann permit r more readwrite b c permission_denied",
+        "ann change addresses drain node 2 permission_denied",
+        "ann change the members remove node 2 permission_denied",
+      ])
+  }
+
   @Test("a write is audited although its client left, or its outcome is unknown")
   func unconfirmed() {
     let context = cluster.context(at: cluster.follower)
@@ -111,6 +128,16 @@ struct AuthenticationServiceTests {
     cluster.pass(.seconds(2))
     #expect(cluster.keys("a") == ["a1", "a2"])
     #expect(audited == ["ann put a1 done", "ann put a2 unknown"])
+  }
+
+  @Test("a user is added once under an idempotency key, although each hash differs")
+  func idempotentUser() {
+    let results = (0..<2).map { _ in
+      cluster.run(cluster.context(at: cluster.follower, as: .user("root", password: 0))) {
+        $0.addUser("bob", password: [1], roles: [], WriteOptions(idempotencyKey: [1]), $1)
+      }.value
+    }
+    #expect(results[0] != nil && results[0] == results[1])
   }
 
   @Test("lease IDs are random and below 2^53, and a retry gets the first one")

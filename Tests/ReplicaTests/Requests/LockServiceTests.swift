@@ -100,6 +100,49 @@ struct LockServiceTests {
     #expect(cluster.leftovers == 0)
   }
 
+  @Test("more waiters than a node has scans keep their positions through a loss of quorum")
+  func manyWaiters() {
+    let waiters = (1...320).map { acquire("a", existing($0), for: .milliseconds(20)) }
+    cluster.trio.isolate(cluster.follower)
+    cluster.pass(.seconds(8))
+    cluster.trio.heal()
+    cluster.pass(.seconds(3))
+    #expect(waiters.compactMap(\.error).isEmpty && cluster.keys("a/").count == 320)
+  }
+
+  @Test("a lock without a value keeps that of the campaign with the same lease")
+  func keepsValue() throws {
+    let lease = existing(1)
+    for value in [Bytes("me".utf8), nil] {
+      let queue = LockQueue(Bytes("a".utf8), scope: .prefix)
+      let outcome = cluster.run(cluster.context(at: cluster.follower)) {
+        LockWaiter.acquire(LockAcquisition(queue, value: value, lease: lease), .init(), in: $0, $1)
+      }
+      #expect(outcome.value != nil)
+    }
+    let item = try cluster.store.read(RangeQuery(range: .key(Bytes("a/1".utf8)))).items.first
+    #expect(item?.value == Bytes("me".utf8) && item?.version == 1)
+  }
+
+  @Test("a waiter at a removed node fails")
+  func removedNode() {
+    _ = acquire("a", existing(1))
+    let waiter = acquire("a", existing(2))
+    cluster.trio.isolate(cluster.follower)
+    cluster.trio.step(cluster.follower, .rejected(by: NodeID(UInt64(cluster.leader))))
+    cluster.pass(.seconds(10))
+    #expect(waiter.error == .notMember)
+  }
+
+  @Test("a denied request names the prefix, and leaves no lease", arguments: [nil, "retry"])
+  func denied(idempotencyKey: String?) {
+    let lease = LockAcquisition.Lease.new(
+      LeaseID(2), timeToLive: 60_000, idempotencyKey: idempotencyKey.map { Bytes($0.utf8) })
+    let error = acquire("b", lease).error
+    #expect(error?.code == .permissionDenied && error?.message.contains("'b/'") == true)
+    #expect(cluster.store.lease(LeaseID(2)) == nil && cluster.leftovers == 0)
+  }
+
   @Test("a nested name blocks only under etcd's prefix rule")
   func scopes() {
     _ = acquire("a/b", existing(1))

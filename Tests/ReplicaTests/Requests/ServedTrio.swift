@@ -64,7 +64,8 @@ final class ServedTrio: ServiceEnvironment {
   /// Contexts, timers and watches on all nodes.
   var leftovers: Int {
     (1...3).reduce(timers.count) {
-      $0 + self[$1].services.openContexts + self[$1].subscribers.count + trio[$1].replica.watchCount
+      $0 + self[$1].services.openContexts + self[$1].port.subscriptionCount
+        + trio[$1].replica.watchCount
     }
   }
 

@@ -4,23 +4,25 @@ import ClientServices
 import KeyValueStore
 import RaftCore
 import RaftTypes
-import Replica
 
-/// Connects the services to one replica of a `ServedTrio`. It is their audit log too, and their
+@testable import Replica
+
+/// The services of one replica of a `ServedTrio`. It is their audit log too, and their
 /// authenticator, for which every user's password is `right`.
-final class TrioPort: CallPort, AuditSink, Authenticator {
+final class TrioPort: AuditSink, Authenticator {
   private unowned let cluster: ServedTrio
   private let number: Int
   private var inputs: [ReplicaInput] = []
-  private var receivers: [UInt64: (receiver: any ReplyReceiver, tag: UInt64)] = [:]
-  private(set) var subscribers: [UInt64: any Subscriber] = [:]
-  private var lastTag: UInt64 = 1 << 50
+  let port: ReplicaPort
+  let services: Services
   var events: [AuditEvent] = []
-  private(set) lazy var services = Services(port: self, environment: cluster)
 
   init(_ number: Int, of cluster: ServedTrio) {
     self.number = number
     self.cluster = cluster
+    port = ReplicaPort(node: NodeID(UInt64(number)))
+    services = Services(port: port, environment: cluster)
+    port.send = { [unowned self] in inputs.append($0) }
     services.audit = self
     services.authenticator = self
   }
@@ -28,58 +30,23 @@ final class TrioPort: CallPort, AuditSink, Authenticator {
   private var replica: Replica { cluster.trio[number].replica }
 
   func sendInputs() {
-    let turn = inputs
-    inputs = []
+    let turn = inputs + cluster.trio[number].scans.map { $0.carryOut(at: cluster.now) }
+    (inputs, cluster.trio[number].scans) = ([], [])
     if !turn.isEmpty { cluster.trio.turn(number, turn) }
   }
 
   func deliverOutputs() {
     services.requiresAuthentication = replica.store.asksWhoCalls
-    for tag in receivers.keys.sorted() {
-      guard let reply = cluster.trio[number].answers.removeValue(forKey: tag),
-        let waiting = receivers.removeValue(forKey: tag)
-      else { continue }
-      waiting.receiver.deliver(reply, tag: waiting.tag)
+    port.update(replica.ownStamp, leader: replica.core.leader)
+    // Smaller tags are those of calls that a test makes directly.
+    for tag in cluster.trio[number].answers.keys.sorted() where tag >= 1 << 32 {
+      guard let reply = cluster.trio[number].answers.removeValue(forKey: tag) else { continue }
+      port.receive(Answer(tag: tag, reply: reply))
     }
-    for tag in subscribers.keys.sorted() {
+    for tag in cluster.trio[number].news.keys.sorted() where tag >= 1 << 32 {
       for news in cluster.trio[number].news.removeValue(forKey: tag) ?? [] {
-        switch news {
-        case .reply(let reply): subscribers[tag]?.hear(.reply(reply))
-        case .end(let error): subscribers.removeValue(forKey: tag)?.hear(.end(error))
-        }
+        port.receive(WatchNews(tag: tag, body: news))
       }
-    }
-  }
-
-  // MARK: CallPort
-
-  var stamp: ReplyStamp { replica.ownStamp }
-  var leader: NodeID? { replica.core.leader }
-
-  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
-    lastTag += 1
-    receivers[lastTag] = (receiver, tag)
-    inputs.append(.call(call, tag: lastTag))
-  }
-
-  func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
-    lastTag += 1
-    subscribers[lastTag] = subscriber
-    inputs.append(.subscribe(call, tag: lastTag))
-    return Handle(self, lastTag)
-  }
-
-  private final class Handle: Subscription {
-    private let port: TrioPort
-    private let tag: UInt64
-
-    init(_ port: TrioPort, _ tag: UInt64) { (self.port, self.tag) = (port, tag) }
-
-    func next() { port.inputs.append(.wantsNews(tag: tag)) }
-
-    func cancel() {
-      port.subscribers[tag] = nil
-      port.inputs.append(.unsubscribe(tag: tag))
     }
   }
 
@@ -116,7 +83,8 @@ final class TrioPort: CallPort, AuditSink, Authenticator {
     _ password: Bytes, isWanted: @escaping () -> Bool,
     _ completion: @escaping Completion<PasswordRecord>
   ) {
-    completion(.success(PasswordRecord(salt: [1], cost: 1, passes: 1, publicKey: password)))
+    let salt = UInt8(truncatingIfNeeded: cluster.randomNumber())
+    completion(.success(PasswordRecord(salt: [salt], cost: 1, passes: 1, publicKey: password)))
   }
 
   func isRoot(_ caller: Caller) -> Bool { replica.store.rights.isRoot(caller) }

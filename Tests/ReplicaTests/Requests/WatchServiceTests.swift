@@ -50,13 +50,27 @@ struct WatchServiceTests {
     cluster.apply(.put("a1"))
     cluster.pass(.seconds(12))
     #expect(ordinary.error?.code == .noQuorum && waiting.error == nil)
-    #expect(cluster.trio[cluster.follower].replica.nextDeadline > cluster.now)
+    #expect(cluster.trio[cluster.follower].nextDeadline > cluster.now)
     let late = Consumer("a", .init(waitsForLeader: true), in: context).pull()
     cluster.pass(.milliseconds(50))
     cluster.trio.heal()
     cluster.pass(.seconds(1))
     cluster.apply(.put("a2"))
     #expect(waiting.keys == ["a1", "a2"] && late.keys.last == "a2")
+  }
+
+  @Test("a removed node ends the watches that wait for a leader, and accepts no others")
+  func removedNode() {
+    let context = cluster.context(at: cluster.follower)
+    let waiting = Consumer("a", .init(waitsForLeader: true), in: context).pull()
+    cluster.trio.step(cluster.follower, .rejected(by: NodeID(UInt64(cluster.leader))))
+    cluster.pass(.seconds(1))
+    #expect(waiting.error == nil, "a peer that is only behind")
+    cluster.trio.isolate(cluster.follower)
+    cluster.pass(.seconds(3))
+    let late = Consumer("a", .init(waitsForLeader: true), in: context).pull()
+    cluster.pass(.milliseconds(50))
+    #expect(waiting.error == .notMember && late.error == .notMember)
   }
 
   @Test("a permission that was revoked during the outage ends the watch before its next event")

@@ -80,8 +80,7 @@ struct ServiceTests {
     let leader = try #require(world.trio.leader)
     let (silent, other) = (NodeID(UInt64(leader)), leader % 3 + 1)
     func waits(_ world: ServiceWorld) -> Bool {
-      let calls = world.trio[other].replica.calls
-      return calls.tickets.contains { calls[$0]?.stage == .forwarded(silent) }
+      world.trio[other].replica.requests.calls.all.contains { $0.value.stage == .forwarded(silent) }
     }
     world.trio.isolate(leader)
     let hasAsked = world.until(.seconds(1), waits)

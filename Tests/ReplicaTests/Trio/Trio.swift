@@ -16,7 +16,7 @@ struct Trio {
     var isUp = true
     var answers: [UInt64: ClientReply] = [:]
     /// What those who watch have heard, by tag.
-    var news: [UInt64: [WatchNews.Body]] = [:]
+    var news: [UInt64: [News]] = [:]
     var addressActions: [AddressAction] = []
     var snapshotJobs: [SnapshotJob] = []
     /// What its host was to do with service addresses, and which there are.
@@ -29,6 +29,7 @@ struct Trio {
     var scans: [Scan] = []
     var events: [ReplicaEvent] = []
     var hasStopped = false
+    var nextDeadline = Instant.distantFuture
     /// Why it must not go on; it is down from then on.
     var fault: ReplicaFault?
     /// Whom it is connected to: frames to anybody else go nowhere.
@@ -116,6 +117,7 @@ struct Trio {
       if case .renew = $0 { false } else { true }
     }
     self[number].storage.submit(effects.storage)
+    self[number].nextDeadline = effects.nextDeadline
     self[number].events += effects.events
     self[number].serviceDeeds += effects.services
     if let table = effects.serviceTable { self[number].serviceTable = table }
@@ -274,6 +276,11 @@ struct Trio {
   func isWritten(_ number: Int, _ tag: UInt64) -> Bool {
     if case .written? = reply(number, tag)?.body { true } else { false }
   }
+}
+
+extension Replica {
+  var core: RaftNode { state.core }
+  var store: Store { state.store }
 }
 
 extension Trio: CustomTestStringConvertible {

@@ -1,8 +1,10 @@
 import BinaryCodec
 import ClientProtocol
+import ClientServices
 import Determinism
 import HTTPAPI
 import KeyValueStore
+import LoopEnvironment
 import NIOCore
 import NIOEmbedded
 import RaftCore
@@ -45,15 +47,17 @@ final class MemoryNode {
         virtualAddress: nil),
       recovered: Recovered(recovery), store: Store(), seed: member.id.number, at: now)
     storage = MemoryStorage(log)
-    gateway = MemoryGateway()
-    server = HTTPServer(on: loop, port: gateway)
+    gateway = MemoryGateway(member.id)
+    let services = Services(port: gateway.port, environment: EventLoopEnvironment(loop))
+    server = HTTPServer(on: loop, port: gateway, services: services)
     gateway.node = self
+    gateway.port.send = { [weak self] in self?.offer($0) }
   }
 
   /// Begins to talk to these nodes.
   func connect(to peers: [MemoryNode]) { links = peers.map { MemoryLink(from: self, to: $0) } }
 
-  var isLeader: Bool { replica.core.isLeader }
+  var isLeader: Bool { replica.state.core.isLeader }
 
   /// When a turn is due without any input.
   private(set) var nextDeadline = Instant(nanoseconds: 0)
@@ -73,11 +77,17 @@ final class MemoryNode {
     for outbound in effects.frames {
       for link in links where link.peer.id == outbound.to { link.send(outbound.frame) }
     }
-    for answer in effects.answers { gateway.answer(answer.reply, tag: answer.tag) }
+    Self.publish(&replica, to: gateway.port)
+    for answer in effects.answers { gateway.port.receive(answer) }
     precondition(effects.fault == nil && effects.snapshots.isEmpty, "MemoryNode: \(effects)")
     // Told with the effects, as the replica's loop hears it: to ask for it would copy the replica.
     nextDeadline = effects.nextDeadline
     return true
+  }
+
+  // `inout` only so that it is not copied.
+  @inline(never) private static func publish(_ replica: inout Replica, to port: ReplicaPort) {
+    port.update(replica.ownStamp, leader: replica.state.core.leader)
   }
 
   /// Everything that waits for the peers arrives there; false when nothing did.

@@ -50,13 +50,6 @@ struct Watch: Sendable {
 
 /// What a client that watches is told.
 package struct WatchNews: Hashable, Sendable {
-  /// What it is told: an answer, after which more may come, or the end.
-  package enum Body: Hashable, Sendable {
-    case reply(ClientReply)
-    /// The last word.
-    case end(ClientError?)
-  }
-
   package let tag: UInt64
-  package let body: Body
+  package let body: News
 }

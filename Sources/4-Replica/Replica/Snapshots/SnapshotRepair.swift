@@ -47,15 +47,13 @@ struct SnapshotRepair: Sendable {
   }
 
   /// The file is right up to `offset` and wrong there.
-  mutating func miss(
-    _ offset: UInt64, among peers: [NodeID], at now: Instant
-  ) -> NodeID? {
+  mutating func miss(_ offset: UInt64, among peers: [NodeID], at now: Instant) {
     if missing != offset {
       preferred = tried
       missing = offset
       asked = []
     }
-    return ask(among: peers, at: now)
+    goOn(among: peers, at: now)
   }
 
   /// What a node answered.
@@ -77,11 +75,6 @@ struct SnapshotRepair: Sendable {
     return piece.position == position && piece.bytes.isEmpty
   }
 
-  /// A node stays silent, or had nothing: the next one is asked, if there is one.
-  mutating func goOn(among peers: [NodeID], at now: Instant) -> NodeID? {
-    ask(among: peers, at: now)
-  }
-
   /// After a pause the check continues, and everybody may be asked again.
   mutating func beginAnew() {
     stage = .mending
@@ -93,17 +86,15 @@ struct SnapshotRepair: Sendable {
     stage = .resting(offset: missing ?? 0, until: now + patience * 8)
   }
 
-  private mutating func ask(
-    among peers: [NodeID], at now: Instant
-  ) -> NodeID? {
+  /// Turns to the next node that has not been asked, or pauses if there is none.
+  mutating func goOn(among peers: [NodeID], at now: Instant) {
     let offset = missing ?? 0
     let left = peers.filter { !asked.contains($0) }
     guard let peer = left.first(where: { $0 == preferred }) ?? left.first else {
       stage = .resting(offset: offset, until: now + patience * 4)
-      return nil
+      return
     }
     asked.append(peer)
     stage = .asking(peer, offset: offset, until: now + patience)
-    return peer
   }
 }

@@ -1,0 +1,99 @@
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import RaftCore
+internal import RaftTypes
+
+/// What this node knows of the other members from its connections, and whom it connects to.
+struct Members: Sendable {
+  /// What the connections were last set up for.
+  private struct Published: Hashable {
+    let configuration: LogIndex
+    let isCommitted: Bool
+    let level: Level
+  }
+
+  private var published: Published?
+  /// The highest level that each peer supports.
+  private var levels = SortedMap<NodeID, Level>()
+  /// The disks on which peers last connected, until this node leads and the membership has them.
+  private var disks = SortedMap<NodeID, DiskIncarnation>()
+
+  mutating func met(_ peer: NodeID, supporting level: Level) { levels[peer] = level }
+
+  mutating func met(_ peer: NodeID, on disk: DiskIncarnation, _ node: inout ReplicaState) {
+    disks[peer] = disk
+    node.queue.inputs.append(.peerDisk(peer, disk))
+  }
+
+  /// Only a leader admits a new disk, and the connection that showed it may be older than this
+  /// leadership. A response to a heartbeat proves that the connection is still up.
+  mutating func heard(from peer: NodeID, _ node: inout ReplicaState) {
+    guard !disks.isEmpty, node.core.isLeader, let disk = disks[peer] else { return }
+    if node.core.membership?.members[peer]?.incarnation == disk {
+      disks[peer] = nil
+    } else {
+      node.queue.inputs.append(.peerDisk(peer, disk))
+    }
+  }
+
+  /// Connects to the members of the configuration in force. One that it leaves out stays connected
+  /// until it is committed: a leader that removes itself needs the responses to its last entry
+  /// (pitfall 26).
+  mutating func publishPeers(_ node: inout ReplicaState) {
+    guard let index = node.core.configurations.effectiveIndex else { return }
+    let current = Published(
+      configuration: index, isCommitted: index <= node.core.commit, level: node.store.level)
+    guard current != published, var members = node.core.membership?.members else { return }
+    published = current
+    if !current.isCommitted {
+      for (id, member) in node.core.configurations.at(node.core.commit)?.members ?? SortedMap()
+      where members[id] == nil { members[id] = member }
+    }
+    node.effects.peers = PeerSet(members: members, configuration: index, level: current.level)
+  }
+
+  /// The members that are not known to support `level`.
+  func nodes(behind level: Level, _ node: inout ReplicaState) -> [NodeID] {
+    node.otherMembers.filter { levels[$0] ?? .first < level }
+  }
+
+  /// Finishes a rolling upgrade, if every member runs a binary that supports the level.
+  func raiseLevel(
+    to wanted: Level?, _ ticket: Ticket, _ requests: inout Requests, _ node: inout ReplicaState
+  ) {
+    let target = wanted ?? .newest
+    let behind = nodes(behind: target, &node).map { "\($0.number)" }
+    if target > .newest {
+      let message = "this binary does not support \(target): upgrade all nodes first"
+      requests.fail(ticket, .badRequest(message), &node)
+    } else if target <= node.store.level {
+      requests.finish(ticket, .levelRaised(node.store.level), &node)
+    } else if behind.isEmpty {
+      node.queue.proposals.append(Proposal(ticket: ticket, payload: .level(target)))
+    } else {
+      let message =
+        "not connected to a newer binary on node \(behind.joined(separator: ", ")): upgrade and "
+        + "start every member first, or remove those that are gone"
+      requests.fail(ticket, .badRequest(message), &node)
+    }
+  }
+}
+
+extension ReplicaState {
+  /// Only the leader knows how far each member is.
+  var membershipResponse: ClientReply.Body {
+    guard let membership = core.membership, let index = core.configurations.effectiveIndex else {
+      return .failed(.transient(.starting, "this node has no membership yet; use another node"))
+    }
+    var matches = SortedMap<NodeID, LogIndex>()
+    if case .leader(let leadership) = core.role {
+      matches = SortedMap(leadership.progress.map { ($0.0, $0.1.match) })
+      matches[settings.id] = core.log.durable
+    }
+    return .membership(
+      MembershipView(
+        membership: membership, index: index, isCommitted: index <= core.commit,
+        leader: core.leader, last: core.log.last.index, matches: matches))
+  }
+}

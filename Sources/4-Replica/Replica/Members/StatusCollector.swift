@@ -1,0 +1,140 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+
+/// Builds this node's status, and the cluster's from the reports of all members.
+struct StatusCollector: Sendable {
+  private struct Collection: Sendable {
+    let deadline: Instant
+    var reports: SortedMap<NodeID, NodeReport>
+  }
+
+  var copies = MemberCopies()
+  /// Why this node's backups fail.
+  var backupFault: String?
+  private var collections = SortedMap<Ticket, Collection>()
+
+  var nextDeadline: Instant {
+    collections.isEmpty
+      ? .distantFuture : collections.values.reduce(.distantFuture) { min($0, $1.deadline) }
+  }
+
+  func expired(at now: Instant) -> [Ticket] {
+    collections.filter { now >= $0.1.deadline }.map(\.0)
+  }
+
+  /// Asks every member for its report.
+  /// - Returns: whether all reports are in.
+  mutating func begin(
+    _ ticket: Ticket, id: UInt64, _ own: NodeReport, _ node: inout ReplicaState
+  ) -> Bool {
+    collections[ticket] = Collection(
+      deadline: node.now + node.settings.statusPatience,
+      reports: SortedMap([(node.settings.id, own)]))
+    for peer in node.otherMembers {
+      node.send(.statusRequest(PeerCall(id: id, bytes: NodeReport.question)), to: peer)
+    }
+    return node.otherMembers.isEmpty
+  }
+
+  /// - Returns: whether all reports are in.
+  mutating func receive(
+    _ bytes: Bytes, from peer: NodeID, for ticket: Ticket, _ node: inout ReplicaState
+  ) -> Bool {
+    guard let report = try? NodeReport(decoding: bytes), report.status.id == peer else {
+      return false
+    }
+    _ = collections.update(ticket) { $0.reports[peer] = report }
+    return collections[ticket]?.reports.count ?? 0 > node.otherMembers.count
+  }
+
+  /// The status from the reports that are in.
+  mutating func finish(
+    _ ticket: Ticket, _ own: NodeStatus, behindNewest: [NodeID], _ node: inout ReplicaState
+  ) -> ClusterStatus? {
+    guard let reports = collections.remove(ticket)?.reports else { return nil }
+    let members = node.core.membership?.members ?? SortedMap()
+    var nodes = members.values.map { member in
+      var status = reports[member.id]?.status ?? Self.unreachable(member)
+      status.standing = node.standing(of: member.id)
+      return status
+    }
+    if members[own.id] == nil { nodes.append(own) }
+    let holder = reports.values.first { $0.holdsAddress }?.status.id
+    return ClusterStatus(
+      cluster: node.cluster ?? ClusterID(0, epoch: 0), term: node.core.term,
+      leader: node.core.leader, revision: node.store.revision,
+      vip: node.settings.virtualAddress.map { VirtualAddressStatus(address: $0, holder: holder) },
+      nodes: nodes, canLose: Self.spareVoters(reports, &node), level: node.store.level,
+      behindNewest: behindNewest)
+  }
+
+  /// How many more voters may fail before writes stop. Only the leader knows who keeps up with its
+  /// log, so without its report that is none.
+  private static func spareVoters(
+    _ reports: SortedMap<NodeID, NodeReport>, _ node: inout ReplicaState
+  ) -> Int {
+    guard let membership = node.core.membership, let id = node.core.leader, let leader = reports[id]
+    else { return 0 }
+    return Quorum.spare(in: membership) { voter in
+      guard let report = reports[voter] else { return false }
+      // A leader of the first release does not say; then whoever has all committed entries counts.
+      return leader.votersInStep?.contains(voter)
+        ?? (report.status.lastIndex >= leader.status.commitIndex)
+    }
+  }
+
+  private static func unreachable(_ member: Member) -> NodeStatus {
+    NodeStatus(
+      id: member.id, pid: 0, clientAddress: member.clientAddress,
+      peerAddress: member.peerAddress, role: .unknown, term: .zero, lastIndex: .zero,
+      commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero, stateHash: 0,
+      revision: Revision(0), keys: 0, diskBytes: 0, reachable: false)
+  }
+
+  func ownStatus(_ node: ReplicaState, addressProblem: String?) -> NodeStatus {
+    let id = node.settings.id
+    var status = NodeStatus(
+      id: id, pid: node.settings.pid, clientAddress: node.settings.clientAddress,
+      peerAddress: node.settings.peerAddress, role: node.statusRole, term: node.core.term,
+      lastIndex: node.core.log.last.index, commitIndex: node.core.commit,
+      appliedIndex: node.store.appliedIndex,
+      snapshotIndex: node.core.snapshot?.position.index ?? .zero, stateHash: node.store.stateHash,
+      revision: node.store.revision, keys: UInt64(node.store.statistics.keys),
+      diskBytes: node.diskBytes, reachable: true, standing: node.standing(of: id))
+    status.remarks = copies.remarks(of: id, at: node.now)
+    if let addressProblem { status.remarks.append(addressProblem) }
+    if let backupFault { status.remarks.append("cannot make backups: \(backupFault.prefix(200))") }
+    if node.store.services.drained.contains(id) {
+      status.remarks.append("is drained, until kvctl node undrain \(id.number)")
+    }
+    let (log, own) = (
+      node.store.appliedTime.milliseconds / 60_000, node.wallClock.milliseconds / 60_000
+    )
+    if node.wallClock > .zero, log > own + 1 {
+      status.remarks.append(
+        "has a clock that is \(log - own) minutes behind the log's time: its date is wrong, or "
+          + "that of a former leader was")
+    }
+    return status
+  }
+}
+
+extension ReplicaState {
+  fileprivate func standing(of node: NodeID) -> Standing {
+    core.membership.map { Standing(of: node, in: $0) } ?? .stranger
+  }
+
+  fileprivate var statusRole: NodeStatus.Role {
+    switch core.role {
+    case .leader: .leader
+    case .candidate: .candidate
+    case .preCandidate: .preCandidate
+    case .follower: core.membership?.isVoter(settings.id) == true ? .follower : .learner
+    }
+  }
+}

@@ -1,0 +1,29 @@
+internal import Determinism
+internal import KeyValueStore
+internal import RaftCore
+internal import RaftTypes
+
+/// Publishes changes of users and roles, and notices when this node could be missing some.
+struct PermissionMonitor: Sendable {
+  private var publishedHash: UInt64 = 0
+  private var leaderlessSince: Instant?
+  private(set) var nextDeadline = Instant.distantFuture
+
+  /// How long a node without a leader goes on with the permissions that it knows.
+  private static let timeout = TimeSpan.seconds(10)
+
+  /// - Returns: whether `ReplicaState.isCutOff` has changed.
+  mutating func tend(_ node: inout ReplicaState) -> Bool {
+    if publishedHash != node.store.rightsHash {
+      publishedHash = node.store.rightsHash
+      node.effects.rights = node.store.rights
+    }
+    let isLeaderless = node.store.asksWhoCalls && node.core.leader == nil
+    leaderlessSince = isLeaderless ? leaderlessSince ?? node.now : nil
+    let deadline = leaderlessSince.map { $0 + Self.timeout } ?? .distantFuture
+    let wasCutOff = node.isCutOff
+    node.isCutOff = node.now >= deadline
+    nextDeadline = node.isCutOff ? .distantFuture : deadline
+    return node.isCutOff != wasCutOff
+  }
+}

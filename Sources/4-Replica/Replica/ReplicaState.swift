@@ -1,0 +1,112 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+package import KeyValueStore
+internal import PeerProtocol
+package import RaftCore
+internal import RaftTypes
+
+/// What the parts of a `Replica` share: consensus, the state machine, the node's condition, and the
+/// clock and output of the current step.
+///
+/// It is large, so the parts take it `inout` even to read it: anything else may copy it.
+package struct ReplicaState: Sendable {
+  package let settings: ReplicaSettings
+  package internal(set) var core: RaftNode
+  package internal(set) var store: Store
+  var cluster: ClusterID?
+
+  var diskIsFull = false
+  var memoryIsShort = false
+  var diskBytes: UInt64 = 0
+  /// Authentication is enabled, and the node has had no leader for so long that it may have missed
+  /// the revocation of a permission.
+  var isCutOff = false
+  /// The peers that reject this node as unknown. A removed node may never receive its removal.
+  var rejectingPeers: [NodeID] = []
+  /// When a node that was told to stop ends at the latest.
+  var stopDeadline: Instant?
+
+  var now: Instant
+  var wallClock = LogTime.zero
+  /// For the next step of consensus.
+  var queue = ConsensusQueue()
+  var effects = ReplicaEffects()
+
+  /// The ticket of proposals that no client waits for; those of requests start at 2^32.
+  static let ownTicket: Ticket = 2
+
+  var isStopping: Bool { stopDeadline != nil }
+
+  /// Whether this node has no leader because it is not a member.
+  package var isRemoved: Bool {
+    guard core.leader == nil, let members = core.membership?.members else { return false }
+    return members[settings.id] == nil || rejectingPeers.contains { members[$0] != nil }
+  }
+
+  /// Whether this node leads and has applied all that earlier leaders committed.
+  var isEstablishedLeader: Bool {
+    guard case .leader(let leadership) = core.role else { return false }
+    return store.appliedIndex >= leadership.termStart
+  }
+
+  var hasAppliedInTerm: Bool { core.log.term(at: store.appliedIndex) == core.term }
+
+  var otherMembers: [NodeID] { (core.membership?.members.keys ?? []).filter { $0 != settings.id } }
+
+  var stamp: ReplyStamp {
+    ReplyStamp(
+      node: settings.id, term: core.term, index: store.appliedIndex, revision: store.revision)
+  }
+
+  var leaderHint: LeaderHint? {
+    guard let leader = core.leader, let member = core.membership?.members[leader] else {
+      return nil
+    }
+    return LeaderHint(id: leader, client: member.clientAddress)
+  }
+
+  mutating func send(_ frame: PeerFrame, to peer: NodeID) {
+    effects.frames.append(Outbound(to: peer, frame: frame))
+  }
+
+  /// A command of the cluster itself, which needs no permission. It names its caller even while
+  /// authentication is disabled, because that may change before it is applied.
+  func ownProposal(_ operation: Command.Operation) -> Proposal {
+    let command = Command(operation, caller: store.level > Level(2) ? .cluster : nil)
+    return Proposal(ticket: Self.ownTicket, payload: .command(command.encoded()[...]))
+  }
+
+  mutating func propose(_ operation: Command.Operation) {
+    queue.proposals.append(ownProposal(operation))
+  }
+}
+
+/// Collects inputs, so that consensus handles all proposals and all reads of a step as one batch.
+struct ConsensusQueue: Sendable {
+  var inputs: [Input] = []
+  var proposals: [Proposal] = []
+  var reads: [Ticket] = []
+  var leaseReads: [Ticket] = []
+
+  var isEmpty: Bool { inputs.isEmpty && proposals.isEmpty && reads.isEmpty && leaseReads.isEmpty }
+
+  /// - Parameter time: of the proposals; needed only if there are any.
+  mutating func take(proposingAt time: LogTime) -> [Input] {
+    var batch = inputs
+    inputs.removeAll(keepingCapacity: true)
+    if !proposals.isEmpty {
+      batch.append(.propose(proposals, time))
+      proposals.removeAll(keepingCapacity: true)
+    }
+    if !reads.isEmpty {
+      batch.append(.read(reads))
+      reads.removeAll(keepingCapacity: true)
+    }
+    if !leaseReads.isEmpty {
+      batch.append(.readByLease(leaseReads))
+      leaseReads.removeAll(keepingCapacity: true)
+    }
+    return batch
+  }
+}

@@ -1,0 +1,147 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import RaftCore
+internal import RaftTypes
+
+// The errors that a replica responds with.
+extension ClientError {
+  /// Nothing was changed, and a retry can help.
+  static func transient(_ code: Code, _ message: String, leader: LeaderHint? = nil) -> Self {
+    ClientError(code, message, outcome: .notApplied, retryable: true, leader: leader)
+  }
+
+  private static func unknown(_ code: Code, _ message: String) -> Self {
+    ClientError(code, message, outcome: .unknown, retryable: false)
+  }
+
+  static let tooManyRequests = transient(.overloaded, "too many requests in progress; retry later")
+  static let tooManyScans = transient(.overloaded, "too many range reads in progress; retry later")
+  static let leaderOverloaded = transient(.overloaded, "the leader is overloaded; retry later")
+  static let noQuorum = transient(
+    .noQuorum,
+    "no leader: fewer than a majority of the voters can reach each other; start the missing nodes")
+  static let cutOff = transient(
+    .noQuorum,
+    "this node has had no leader for ten seconds, so its permissions may be out of date; use "
+      + "another node")
+  static let corruptState = transient(
+    .starting, "this node's state is corrupt and is being replaced; use another node")
+  static let diskFull = transient(
+    .diskFull, "the leader's disk is full; nothing was lost, and writes resume once there is space")
+  static let snapshotFailed = transient(
+    .diskFull, "the snapshot could not be written; see the node's log, free space and retry")
+  static let needsSubscription = badRequest("a watch has many responses, and needs a subscription")
+  static let namesCaller = badRequest("a client cannot name the caller of a command")
+  static let logReplaced = unknown(
+    .connectionLost,
+    "a new leader's snapshot replaced the log; the request may or may not have been applied")
+
+  static func notLeader(_ leader: LeaderHint?) -> Self {
+    transient(.notLeader, "this node is not the leader; use the leader", leader: leader)
+  }
+
+  static func memoryFull(at level: Level) -> Self {
+    // Binaries of level 1 do not know that code.
+    ClientError(
+      level > .first ? .memoryFull : .diskFull,
+      "the leader has reached its memory.limit: delete keys and compact their history (kvctl "
+        + "compact --keep 1), or raise the limit; reads and deletions still work",
+      outcome: .notApplied, retryable: false)
+  }
+
+  // MARK: Calls that are cut short
+
+  static func stopping(during call: Call? = nil, leader: LeaderHint?) -> Self {
+    let isUnknown = call?.mayHaveHadEffect == true
+    return ClientError(
+      .stopping, "this node is stopping; use another node",
+      outcome: isUnknown ? .unknown : .notApplied, retryable: !(isUnknown && call?.isWrite == true),
+      leader: leader)
+  }
+
+  static func timeout(of call: Call) -> Self {
+    switch call.stage {
+    case .queued: return .noQuorum
+    case .offered, .reading, .gathering:
+      let message = "no response in time: the leader may have lost its quorum; retry"
+      return call.stage == .offered && call.isWrite
+        ? unknown(.timeout, message) : transient(.timeout, message)
+    case .scanning: return Scan.tooLate
+    case .ready(let index):
+      return transient(
+        .timeout, "this node has not applied index \(index.number) yet; retry, or use another node")
+    case .appended, .forwarded:
+      return unknown(
+        .timeout, "not confirmed in time: it may or may not take effect; read before repeating it")
+    case .transferring, .snapshotting:
+      return ClientError(
+        .timeout, "not finished in time, but still in progress; see `kvctl status`",
+        outcome: .unknown, retryable: true)
+    }
+  }
+
+  static func linkLost(during call: Call) -> Self {
+    ClientError(
+      .connectionLost,
+      "the connection to the leader broke: the request may or may not have taken effect",
+      outcome: call.hasEffect ? .unknown : .notApplied, retryable: !call.isWrite)
+  }
+
+  static func leaderChanged(during call: Call, _ leader: LeaderHint?) -> Self {
+    ClientError(
+      .connectionLost,
+      "the leader changed before it responded; the request may or may not have been applied",
+      outcome: .unknown, retryable: !call.isWrite, leader: leader)
+  }
+
+  static func unreadableCall(_ cause: DecodingFault) -> Self {
+    badRequest("the forwarded call could not be read (\(cause)): are all nodes of one version?")
+  }
+
+  static func unreadableResponse(_ cause: DecodingFault) -> Self {
+    unknown(
+      .internalError,
+      "the leader's response could not be read (\(cause)): are all nodes of one version?")
+  }
+
+  // MARK: Leadership and membership
+
+  static func notVoter(_ node: NodeID) -> Self {
+    badRequest("node \(node.number) is not a voter: see `kvctl member ls`")
+  }
+
+  static func transferUnconfirmed(by target: NodeID) -> Self {
+    unknown(
+      .transferFailed,
+      "node \(target.number) was told to take over and has not responded: see `kvctl status`")
+  }
+
+  static func transferAbandoned(_ leader: LeaderHint?) -> Self {
+    transient(
+      .transferFailed, "the target is unreachable, or did not catch up in time: see `kvctl status`",
+      leader: leader)
+  }
+
+  /// Nil if the change only has to wait for a leader.
+  init?(_ refused: RefusedChange, leader: LeaderHint?) {
+    switch refused.reason {
+    case .notLeader: return nil
+    case .changeUnderWay:
+      self = .transient(
+        .changeUnderWay, "a change of membership or leadership is in progress; retry shortly",
+        leader: leader)
+    case .alreadyMember(let node):
+      self = .badRequest("node \(node.number) is a member already: see `kvctl member ls`")
+    case .notMember(let node):
+      self = .badRequest("node \(node.number) is no member: see `kvctl member ls`")
+    case .alreadyVoter(let node): self = .badRequest("node \(node.number) is a voter already")
+    case .notVoter(let node): self = .notVoter(node)
+    case .lastVoter(let node):
+      self = .badRequest("node \(node.number) is the last voter: add another one first")
+    case .addressTaken(let node):
+      self = .badRequest("node \(node.number) listens on that address: choose another one")
+    case .tooManyMembers:
+      self = .badRequest("the cluster has the maximum number of members: remove one first")
+    }
+  }
+}

@@ -1,0 +1,294 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import RaftCore
+internal import RaftTypes
+
+/// The watches of this node's clients. Any node serves them, from what it has applied.
+struct Watches: Sendable {
+  private var table = WatchTable()
+  /// The hash of the permissions by which the open watches were authorized.
+  private var authorizedBy: UInt64 = 0
+
+  /// Revisions that are searched on the event loop: some 0.1 ms.
+  private static let revisionsAtOnce: UInt64 = 1000
+  /// If one step changes more keys, every watch searches for itself.
+  private static let keysAtOnce = 1000
+
+  var count: Int { table.count }
+  var nextDeadline: Instant { table.nextDeadline }
+
+  // MARK: Clients
+
+  /// Nothing is sent before the client requests the first event.
+  /// - Parameter acknowledged: a watch without a start revision begins after this write, so that a
+  ///   client of a follower is not sent what it wrote before.
+  mutating func subscribe(
+    _ call: ClientCall, _ tag: UInt64, after acknowledged: ReplyStamp?, _ node: inout ReplicaState
+  ) {
+    let (query, purpose, start): (WatchQuery, Watch.Purpose, Revision?)
+    switch call.request {
+    case .watch(let watch):
+      (query, purpose) = (watch, .events)
+      start = watch.from.map { Revision(max($0.number, 1) - 1) }
+    case .awaitChange(let read, let after):
+      (query, purpose, start) = (WatchQuery(range: read.range), .value(read), after)
+    case .write, .read, .transferLeadership, .takeSnapshot, .clusterStatus, .changeMembership,
+      .membership, .raiseLevel, .examine, .services:
+      return end(tag, .badRequest("this request has one response, and cannot be watched"), &node)
+    }
+    if let denial = node.store.refusal(of: call.request, by: call.caller) {
+      return end(tag, ClientError(denial), &node)
+    }
+    guard !node.isRemoved else { return end(tag, .notMember, &node) }
+    guard !node.isCutOff || call.waitsForLeader else { return end(tag, .cutOff, &node) }
+    guard count < node.settings.limits.watches else {
+      let message = "this node has \(count) watches already; use another node"
+      return end(tag, .transient(.overloaded, message), &node)
+    }
+    let timeout = min(call.timeoutMilliseconds, node.settings.limits.timeoutMilliseconds)
+    let isEndless = call.timeoutMilliseconds == .max && purpose == .events
+    let end = isEndless ? .distantFuture : node.now + .milliseconds(UInt64(timeout))
+    let latest = [node.stamp, acknowledged].compactMap(\.self).max { $0.index < $1.index }
+    let origin = start == nil ? latest : nil
+    table.add(
+      Watch(
+        query: query, purpose: purpose,
+        minIndex: max(call.minIndex ?? .zero, origin?.index ?? .zero),
+        caller: call.caller, waitsForLeader: call.waitsForLeader,
+        position: WatchPosition(start ?? origin?.revision ?? node.store.revision),
+        alarm: min(query.nextProgress(after: node.now), end), end: end), tag)
+  }
+
+  /// The client has taken the last event and wants the next.
+  mutating func requestNext(_ tag: UInt64, _ node: inout ReplicaState) {
+    guard let watch = table[tag], watch.stage == .idle else { return }
+    if let outage = outage(&node), node.isLeaving || !watch.waitsForLeader {
+      return end(tag, outage, &node)
+    }
+    guard watch.end > node.now || watch.purpose != .events else { return end(tag, nil, &node) }
+    // A node that is cut off cannot know whether the watch is still permitted.
+    guard watch.minIndex <= node.store.appliedIndex, !node.isCutOff else {
+      return table.isLate(tag)
+    }
+    table.update(tag) { $0.stage = .waiting }
+    serve(tag, &node)
+  }
+
+  /// The progress notification follows any events that are due.
+  mutating func requestProgress(_ tag: UInt64, _ node: inout ReplicaState) {
+    table.update(tag) { $0.isOwedProgress = true }
+    if table.seen == node.store.revision, table[tag]?.stage == .waiting { table.skip(tag) }
+    serve(tag, &node)
+  }
+
+  mutating func unsubscribe(_ tag: UInt64) { table.remove(tag) }
+
+  // MARK: Serving
+
+  /// Sends a waiting watch what there is for it, if anything.
+  private mutating func serve(_ tag: UInt64, _ node: inout ReplicaState) {
+    guard let watch = table[tag], watch.stage == .waiting, node.core.stateIsSound else { return }
+    guard watch.hasBegun else { return begin(watch, tag, &node) }
+    let newest = node.store.revision
+    guard watch.position.revision < newest || watch.position.key != nil else {
+      // One that begins in the future has made no progress yet.
+      if watch.isOwedProgress, watch.position.revision == newest {
+        send(.progress(newest), to: tag, &node)
+      }
+      return
+    }
+    guard newest.number - watch.position.revision.number <= Self.revisionsAtOnce else {
+      table.update(tag) { $0.stage = .searching }
+      return node.effects.scans.append(
+        Scan(
+          work: .changes(tag, after: watch.position, watch.query), view: node.store.view(),
+          stamp: node.stamp, deadline: .distantFuture))
+    }
+    let page = Result { () throws(StoreRefusal) in
+      try node.store.changes(after: watch.position, watch.query)
+    }
+    found(tag, page, &node)
+  }
+
+  private mutating func begin(_ watch: Watch, _ tag: UInt64, _ node: inout ReplicaState) {
+    table.update(tag) { $0.hasBegun = true }
+    let (start, newest) = (watch.position.revision, node.store.revision)
+    switch watch.purpose {
+    case .events:
+      guard start.next >= node.store.oldestChange else {
+        return end(tag, ClientError(.compacted(oldest: node.store.oldestChange)), &node)
+      }
+      send(.watching(from: start), to: tag, &node)
+    case .value(let query):
+      guard start < newest else { return }
+      // A key has the revision of its last put. Only for a missing one, or a range, is history
+      // needed; if that is compacted, the current state is sent.
+      let put =
+        query.range.end == .single ? (try? node.store.read(query))?.items.first?.modRevision : nil
+      // A client that has seen nothing waits for the key to appear, even if it existed once.
+      if put.map({ $0 <= start }) ?? (start == Revision(0)) {
+        table.update(tag) { $0.position = WatchPosition(newest) }
+      } else if put == nil, start.next >= node.store.oldestChange {
+        serve(tag, &node)
+      } else {
+        sendValue(query, to: tag, &node)
+      }
+    }
+  }
+
+  /// Takes the changes since a watch's position.
+  mutating func found(
+    _ tag: UInt64, _ result: Result<ChangePage, StoreRefusal>, _ node: inout ReplicaState
+  ) {
+    guard let watch = table[tag], watch.stage != .idle else { return }
+    switch result {
+    case .failure(let refusal): end(tag, ClientError(refusal), &node)
+    case .success(let page):
+      table.update(tag) { ($0.position, $0.stage) = (page.end, .waiting) }
+      guard !page.revisions.isEmpty else {
+        if let outage = outage(&node), !watch.waitsForLeader { return end(tag, outage, &node) }
+        // The state may have advanced while another thread searched.
+        if page.end.revision < node.store.revision || watch.isOwedProgress { serve(tag, &node) }
+        return
+      }
+      switch watch.purpose {
+      case .events: send(.changes(page.revisions), to: tag, &node)
+      case .value(let query): sendValue(query, to: tag, &node)
+      }
+    }
+  }
+
+  private mutating func sendValue(_ query: RangeQuery, to tag: UInt64, _ node: inout ReplicaState) {
+    do throws(StoreRefusal) { send(.range(try node.store.read(query)), to: tag, &node) } catch {
+      end(tag, ClientError(error), &node)
+    }
+  }
+
+  private mutating func send(_ body: ClientReply.Body, to tag: UInt64, _ node: inout ReplicaState) {
+    let now = node.now
+    table.update(tag) { watch in
+      watch.stage = .idle
+      if case .progress = body { watch.isOwedProgress = false }
+      watch.alarm = min(watch.query.nextProgress(after: now), watch.end)
+    }
+    let reply = ClientReply(stamp: node.stamp, body: body)
+    node.effects.news.append(WatchNews(tag: tag, body: .reply(reply)))
+  }
+
+  private mutating func end(_ tag: UInt64, _ error: ClientError?, _ node: inout ReplicaState) {
+    table.remove(tag)
+    node.effects.news.append(WatchNews(tag: tag, body: .end(error)))
+  }
+
+  // MARK: Changes of the node
+
+  /// Entries have been applied.
+  mutating func stateAdvanced(_ node: inout ReplicaState) {
+    if authorizedBy != node.store.rightsHash { authorize(&node) }
+    let newest = node.store.revision
+    defer { table.seen = newest }
+    for tag in table.takeLate(node.store.appliedIndex) {
+      table.update(tag) { $0.stage = .waiting }
+      serve(tag, &node)
+    }
+    guard table.isAnyWaiting, newest > table.seen else { return }
+    guard let keys = node.store.changedKeys(after: table.seen, most: Self.keysAtOnce) else {
+      return wake(table.waiting, &node)
+    }
+    // A watch that was served for one key no longer waits when the next is looked up.
+    for key in keys { wake(table.tags(waitingFor: key), &node) }
+  }
+
+  /// A snapshot has replaced the state; what the watches have missed is in its history.
+  mutating func stateReplaced(_ node: inout ReplicaState) {
+    table.seen = Revision(0)
+    stateAdvanced(&node)
+  }
+
+  private mutating func wake(_ tags: [UInt64], _ node: inout ReplicaState) {
+    for tag in tags {
+      table.skip(tag)
+      serve(tag, &node)
+    }
+  }
+
+  /// Ends the watches that are no longer permitted.
+  private mutating func authorize(_ node: inout ReplicaState) {
+    authorizedBy = node.store.rightsHash
+    guard node.store.asksWhoCalls else { return }
+    for tag in table.all {
+      guard let watch = table[tag],
+        let denial = node.store.refusal(of: .watch(watch.query), by: watch.caller)
+      else { continue }
+      end(tag, ClientError(denial), &node)
+    }
+  }
+
+  mutating func cutOffChanged(_ node: inout ReplicaState) {
+    guard node.isCutOff else { return stateAdvanced(&node) }
+    for tag in table.all where table[tag]?.waitsForLeader == false { end(tag, .cutOff, &node) }
+  }
+
+  // MARK: Time
+
+  /// Sends progress notifications, and ends the watches whose time is over.
+  mutating func passDeadlines(_ node: inout ReplicaState) {
+    let now = node.now
+    table.silentFrom =
+      node.core.leader == nil ? table.silentFrom ?? now + node.settings.leaderPatience * 2 : nil
+    if node.isLeaving || table.isSilenceDue(at: now), count > 0 { endListening(&node) }
+    for tag in table.ringing(at: now) {
+      guard let watch = table[tag] else { continue }
+      guard watch.purpose == .events else {
+        send(.progress(node.store.revision), to: tag, &node)
+        table.remove(tag)
+        continue
+      }
+      guard watch.end > now else {
+        // A busy client learns of the end when it requests the next event.
+        if watch.stage != .idle { end(tag, nil, &node) }
+        continue
+      }
+      // Only a waiting watch has been sent everything.
+      if watch.stage == .waiting, watch.hasBegun, table.seen == node.store.revision {
+        table.skip(tag)
+        send(.progress(node.store.revision), to: tag, &node)
+      }
+      table.wind(tag, for: watch.query.nextProgress(after: now))
+    }
+  }
+
+  /// A node that stops, or has lost contact with the cluster, sends its clients to another. Busy
+  /// ones learn of it when they request the next event.
+  mutating func endListening(_ node: inout ReplicaState) {
+    guard let outage = outage(&node) else { return }
+    for tag in table.listening where node.isLeaving || table[tag]?.waitsForLeader == false {
+      end(tag, outage, &node)
+    }
+  }
+
+  /// Why this node has no events to send; nil if all is well.
+  private func outage(_ node: inout ReplicaState) -> ClientError? {
+    let advice = "resume the watch on another node, after the last revision"
+    if node.isStopping {
+      let leader = node.core.isLeader ? nil : node.leaderHint
+      return .transient(.stopping, "this node is stopping; \(advice)", leader: leader)
+    }
+    if node.isRemoved { return .notMember }
+    guard let from = table.silentFrom, from <= node.now else { return nil }
+    return .transient(.noQuorum, "this node has lost contact with the cluster; \(advice)")
+  }
+}
+
+extension ReplicaState {
+  /// Whether waiting for a leader is futile.
+  fileprivate var isLeaving: Bool { isStopping || isRemoved }
+}
+
+extension WatchQuery {
+  fileprivate func nextProgress(after now: Instant) -> Instant {
+    progress.map { now + .milliseconds(UInt64($0)) } ?? .distantFuture
+  }
+}
