@@ -38,7 +38,7 @@ struct GuardedAddressTests {
   ) async throws -> (Wired, FakeGuard) {
     let (node, keeper) = try await welcome(name)
     let until = node.now + span
-    #expect(try await node.perform(.claim(Term(1), until: until)).get() == nil)
+    try await node.perform(.claim(Term(1), until: until)).get()
     #expect(try keeper.receiveWish() == .claim(Term(1), until: until))
     keeper.send(.claimed(Term(1)))
     try await waitFor(.claimed(Term(1)), at: node)
@@ -78,7 +78,8 @@ struct GuardedAddressTests {
     keeper.send(.unusable("no interface is called eth0"))
     keeper.hangUp()
     try await started.get()
-    let answer = try await node.perform(.claim(Term(1), until: node.now + .seconds(1))).get()
+    try await node.perform(.claim(Term(1), until: node.now + .seconds(1))).get()
+    let answer = try await node.taken().first
     #expect(answer == .refused(Term(1), .unavailable("no interface is called eth0")))
     #expect(node.obstacles == ["no interface is called eth0"])
     try keeper.accept()
@@ -104,7 +105,8 @@ struct GuardedAddressTests {
   func noGuard() async throws {
     let node = try await Wired("none")
     try await node.start().get()
-    let answer = try await node.perform(.claim(Term(1), until: node.now + .seconds(1))).get()
+    try await node.perform(.claim(Term(1), until: node.now + .seconds(1))).get()
+    let answer = try await node.taken().first
     guard case .refused(Term(1), .unavailable(let reason)) = answer else {
       Issue.record("answered \(String(describing: answer))")
       return
@@ -120,27 +122,27 @@ struct GuardedAddressTests {
   func conversation() async throws {
     let (node, keeper) = try await holding("talk")
     let later = node.now + .seconds(90)
-    _ = try await node.perform(.renew(Term(1), until: later)).get()
+    try await node.perform(.renew(Term(1), until: later)).get()
     #expect(try keeper.receiveWish() == .renew(Term(1), until: later))
-    _ = try await node.perform(.renew(Term(2), until: later)).get()
-    _ = try await node.perform(.announce(Term(1))).get()
+    try await node.perform(.renew(Term(2), until: later)).get()
+    try await node.perform(.announce(Term(1))).get()
     #expect(try keeper.receiveWish() == .announce(Term(1)))
     keeper.send(.lost(Term(1), .carrier))
     try await waitFor(.lost(Term(1), .carrier), at: node)
     try await node.stop()
   }
 
-  @Test("a release is over when the guard has said so, and not before")
+  @Test("a release is over when the guard has said so; the event loop runs meanwhile")
   func release() async throws {
     let (node, keeper) = try await holding("release")
     let released = node.perform(.release)
     #expect(try keeper.receiveWish() == .release(Term(1)))
     let isEarly = Mutex(true)
     released.whenComplete { _ in #expect(isEarly.withLock { !$0 }, "before the guard's word") }
+    #expect(try await node.taken() == [])
     isEarly.withLock { $0 = false }
     keeper.send(.released(Term(1)))
-    #expect(try await released.get() == nil)
-    #expect(node.now < Instant.distantFuture)
+    try await released.get()
     try await node.stop()
   }
 
@@ -148,8 +150,8 @@ struct GuardedAddressTests {
   func silentRelease() async throws {
     let (node, keeper) = try await holding("silent", for: .milliseconds(100))
     let end = node.now + .milliseconds(200)
-    _ = try await node.perform(.renew(Term(1), until: end)).get()
-    _ = try await node.perform(.release).get()
+    try await node.perform(.renew(Term(1), until: end)).get()
+    try await node.perform(.release).get()
     #expect(node.now >= end)
     withExtendedLifetime(keeper) {}
     try await node.stop()
@@ -159,10 +161,10 @@ struct GuardedAddressTests {
   func guardGone() async throws {
     let (node, keeper) = try await holding("gone", for: .milliseconds(200))
     let end = node.now + .milliseconds(300)
-    _ = try await node.perform(.renew(Term(1), until: end)).get()
+    try await node.perform(.renew(Term(1), until: end)).get()
     keeper.hangUp()
     try await waitFor(.lost(Term(1), .guardGone), at: node)
-    _ = try await node.perform(.release).get()
+    try await node.perform(.release).get()
     #expect(node.now >= end)
     try await node.stop()
   }
@@ -170,13 +172,13 @@ struct GuardedAddressTests {
   @Test("a release while a claim is open answers the claim, whatever the guard still says of it")
   func releaseWhileClaiming() async throws {
     let (node, keeper) = try await welcome("open")
-    _ = try await node.perform(.claim(Term(1), until: node.now + .seconds(60))).get()
+    try await node.perform(.claim(Term(1), until: node.now + .seconds(60))).get()
     _ = try keeper.receiveWish()
     let released = node.perform(.release)
     #expect(try keeper.receiveWish() == .release(Term(1)))
     keeper.send(.claimed(Term(1)))
     keeper.send(.released(Term(1)))
-    _ = try await released.get()
+    try await released.get()
     #expect(try await node.taken() == [.refused(Term(1), .busy)])
     try await node.stop()
   }
@@ -189,7 +191,7 @@ struct GuardedAddressTests {
     ])
   func refusals(_ said: GuardRefusal, _ heard: AddressRefusal) async throws {
     let (node, keeper) = try await welcome("refused\("\(said)".utf8.count)")
-    _ = try await node.perform(.claim(Term(1), until: node.now + .seconds(60))).get()
+    try await node.perform(.claim(Term(1), until: node.now + .seconds(60))).get()
     keeper.send(.refused(Term(1), said))
     try await waitFor(.refused(Term(1), heard), at: node)
     try await node.stop()

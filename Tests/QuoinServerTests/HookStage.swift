@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NetworkTypes
+import NodeRuntime
 import Replica
 import Synchronization
 import VirtualIP
@@ -19,7 +20,7 @@ final class HookStage: Sendable {
   private let table: NIOLoopBound<HookedAddress>
   private let events = Mutex<[AddressEvent]>([])
   private let told = Mutex<[String?]>([])
-  private let program: String
+  let program: String
   let journal: String
 
   /// - Parameters:
@@ -43,7 +44,8 @@ final class HookStage: Sendable {
       var log = Logger(label: "test")
       log.logLevel = .critical
       let table = HookedAddress(
-        plan, program: program, server: HTTPServer(on: loop, port: NobodyPort()), on: loop,
+        plan, program: program, server: HTTPServer(on: loop, port: try WaitingPort.ofTest()),
+        on: loop,
         log: log)
       return NIOLoopBound(table, eventLoop: loop)
     }.get()
@@ -64,9 +66,12 @@ final class HookStage: Sendable {
 
   var obstacles: [String?] { told.withLock { $0 } }
 
-  @discardableResult
-  func perform(_ action: AddressAction) async throws -> AddressEvent? {
-    try await group.next().submit { self.table.value.perform(action) }.get()
+  /// Completes when a release does.
+  func perform(_ action: AddressAction) async throws {
+    let loop = group.next()
+    try await loop.flatSubmit {
+      self.table.value.perform(action) ?? loop.makeSucceededVoidFuture()
+    }.get()
   }
 
   /// The first event, as soon as there is one; nil when none comes.
@@ -88,10 +93,5 @@ final class HookStage: Sendable {
       .map(String.init)
   }
 
-  func later(_ span: TimeSpan) -> Instant {
-    var time = timespec()
-    clock_gettime(CLOCK_BOOTTIME, &time)
-    return Instant(
-      nanoseconds: UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)) + span
-  }
+  func later(_ span: TimeSpan) -> Instant { BootClock.now() + span }
 }

@@ -18,6 +18,21 @@ struct HookedAddressTests {
     #expect(stage.runs == ["claim 10.255.78.100 7", "release 10.255.78.100 7"])
   }
 
+  @Test("the event loop runs while the program releases the address")
+  func slowRelease() async throws {
+    let stage = try await HookStage("test $1 = claim || until test -e $0.go; do sleep 0.01; done")
+    try await stage.perform(.claim(Term(7), until: stage.later(.seconds(20))))
+    #expect(try await stage.event() == .claimed(Term(7)))
+    async let released: Void = stage.perform(.release)
+    while stage.runs.count < 2 { try await Task.sleep(for: .milliseconds(5)) }
+    let begun = ContinuousClock.now
+    try await stage.perform(.probe)
+    #expect(.now - begun < .seconds(10))
+    close(creat(stage.program + ".go", 0o600))
+    try await released
+    unlink(stage.program + ".go")
+  }
+
   @Test("a claim that fails is refused, and taken back")
   func failing() async throws {
     let stage = try await HookStage("test \"$1\" = release")
@@ -54,7 +69,8 @@ struct HookedAddressTests {
   func missing() async throws {
     let stage = try await HookStage("exit 0", isThere: false)
     #expect(stage.obstacles.count == 1)
-    let answer = try await stage.perform(.claim(Term(7), until: stage.later(.seconds(60))))
+    try await stage.perform(.claim(Term(7), until: stage.later(.seconds(60))))
+    let answer = try await stage.event()
     guard case .refused(Term(7), .unavailable(let reason)) = answer else {
       Issue.record("answered \(String(describing: answer))")
       return

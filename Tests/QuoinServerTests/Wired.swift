@@ -7,6 +7,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NetworkTypes
+import NodeRuntime
 import RaftCore
 import RaftTypes
 import Replica
@@ -30,14 +31,9 @@ final class Wired: Sendable {
   init(_ name: String) async throws {
     let path = "/tmp/kvnode-guard-\(name)-\(getpid())"
     self.path = path
-    let configuration = try NodeConfiguration.load(
-      [
-        "kvnode", "--node-id", "1", "--node-data", "/tmp/a", "--listen-client", "127.0.0.1:1",
-        "--listen-peer", "127.0.0.1:2",
-      ], environment: [:])
     let loop = group.next()
     address = try await loop.submit {
-      let port = WaitingPort(configuration, DiskIncarnation(1))
+      let port = try WaitingPort.ofTest()
       let place = GuardHello.Place(
         address: IPAddress("10.255.77.100") ?? .unspecified(.v4), interface: "eth0")
       let hello = GuardHello(
@@ -47,7 +43,7 @@ final class Wired: Sendable {
       log.logLevel = .critical
       let table = GuardedAddress(
         hello, guardSocket: path, times: .lan, server: HTTPServer(on: loop, port: port),
-        on: loop, seed: 1, log: log)
+        on: loop, log: log)
       return NIOLoopBound(table, eventLoop: loop)
     }.get()
     try await loop.submit {
@@ -64,7 +60,7 @@ final class Wired: Sendable {
 
   deinit { try? group.syncShutdownGracefully() }
 
-  var now: Instant { Instant(nanoseconds: readClock()) }
+  var now: Instant { BootClock.now() }
 
   /// Takes what was offered so far.
   func taken() async throws -> [AddressEvent] {
@@ -81,15 +77,23 @@ final class Wired: Sendable {
 
   func start() -> EventLoopFuture<Void> { group.next().flatSubmit { self.address.value.start() } }
 
-  func perform(_ action: AddressAction) -> EventLoopFuture<AddressEvent?> {
-    group.next().submit { self.address.value.perform(action) }
+  /// Completes when a release does.
+  func perform(_ action: AddressAction) -> EventLoopFuture<Void> {
+    let loop = group.next()
+    return loop.flatSubmit { self.address.value.perform(action) ?? loop.makeSucceededVoidFuture() }
   }
 
-  func stop() async throws { try await group.next().submit { self.address.value.stop() }.get() }
+  func stop() async throws { try await group.next().flatSubmit { self.address.value.stop() }.get() }
+}
 
-  private func readClock() -> UInt64 {
-    var time = timespec()
-    clock_gettime(CLOCK_BOOTTIME, &time)
-    return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
+extension WaitingPort {
+  /// For a server that gets no requests.
+  static func ofTest() throws -> WaitingPort {
+    let configuration = try NodeConfiguration.load(
+      [
+        "kvnode", "--node-id", "1", "--node-data", "/tmp/a", "--listen-client", "127.0.0.1:1",
+        "--listen-peer", "127.0.0.1:2",
+      ], environment: [:])
+    return WaitingPort(configuration, DiskIncarnation(1))
   }
 }

@@ -1,12 +1,12 @@
-internal import Determinism
+package import Determinism
 import Glibc
 internal import RaftTypes
 
 /// The machine's clocks, read nowhere else.
-enum BootClock {
+package enum BootClock {
   /// CLOCK_BOOTTIME: never jumps, and counts while the machine is suspended, as a lease must
   /// (clock_gettime(2)).
-  static func now() -> Instant { Instant(nanoseconds: read(CLOCK_BOOTTIME)) }
+  package static func now() -> Instant { Instant(nanoseconds: read(CLOCK_BOOTTIME)) }
 
   /// The wall clock, for the log time of entries. May jump; the log's time does not.
   static func logTime() -> LogTime { LogTime(milliseconds: read(CLOCK_REALTIME) / 1_000_000) }

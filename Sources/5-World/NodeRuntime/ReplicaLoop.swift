@@ -1,5 +1,5 @@
-package import ClientProtocol
-package import Determinism
+internal import ClientProtocol
+internal import Determinism
 package import KeyValueStore
 package import Logging
 package import NIOCore
@@ -12,9 +12,6 @@ package import WriteAheadLog
 
 /// Gets the reports of a node's loop; called on the loop.
 package protocol ReplicaLoopDelegate: AnyObject {
-  func answer(_ reply: ClientReply, tag: UInt64)
-  /// What somebody hears who follows something.
-  func tell(_ news: WatchNews)
   /// The node has handed over and answered everybody.
   func stopped()
   /// The node must not go on.
@@ -29,14 +26,12 @@ package final class ReplicaLoop<Files: FileSystem, Links: PeerLinks>
 where Files: Sendable {
   package let eventLoop: any EventLoop
   package private(set) var replica: Replica
-  /// As of the last turn. Each request asks for them, and reading `replica` copies all of it.
-  package private(set) var stamp: ReplyStamp
-  package private(set) var leader: NodeID?
+  private let port: ReplicaPort
   package var links: Links
   private let storage: StorageWorker<Files>
   private let snapshots: SnapshotWorkers<Files>
   private let scans: ScanWorker
-  private let address: any AddressTable
+  private let barrier: ReleaseBarrier
   private let log: Logger
   /// Nil: this node holds no service address.
   package weak var services: (any ServicePort)?
@@ -62,23 +57,27 @@ where Files: Sendable {
   private var wasMember: Bool
 
   package init(
-    eventLoop: any EventLoop, replica: Replica, links: Links, storage: StorageWorker<Files>,
+    eventLoop: any EventLoop, replica: Replica, port: ReplicaPort, links: Links,
+    storage: StorageWorker<Files>,
     snapshots: SnapshotWorkers<Files>, scans: ScanWorker, address: any AddressTable, log: Logger
   ) {
     self.eventLoop = eventLoop
     self.replica = replica
-    wasMember = replica.core.membership?.members[replica.settings.id] != nil
-    (stamp, leader) = (replica.ownStamp, replica.core.leader)
+    wasMember = replica.state.core.membership?.members[replica.state.settings.id] != nil
+    self.port = port
     self.links = links
     self.storage = storage
     self.snapshots = snapshots
     self.scans = scans
-    self.address = address
+    barrier = ReleaseBarrier(address)
     self.log = log
+    port.update(replica.ownStamp, leader: replica.state.core.leader)
+    port.send = { [weak self] in self?.offer($0) }
+    barrier.resume = { [weak self] effects in
+      self?.send(effects)
+      if effects.stopped, effects.fault == nil { self?.delegate?.stopped() }
+    }
   }
-
-  /// The instant of this machine's clock, for a replica's start.
-  package static func now() -> Instant { BootClock.now() }
 
   /// Starts the first turn; from then on deadlines are kept.
   package func start() { offer(.timePassed) }
@@ -100,51 +99,48 @@ where Files: Sendable {
     inputs.reserveCapacity(arrived.count)
     let begun = BootClock.now()
     let effects = replica.step(arrived, at: begun, wallClock: BootClock.logTime())
-    (stamp, leader) = Self.standing(of: &replica)
+    let (stamp, leader) = Self.position(of: &replica)
+    port.update(stamp, leader: leader)
     honour(effects)
     keepTime(effects.nextDeadline)
     turnTimes.record(BootClock.now().since(begun))
   }
 
-  // `inout` only so that it is looked at in its place.
-  @inline(never) private static func standing(of replica: inout Replica) -> (ReplyStamp, NodeID?) {
-    (replica.ownStamp, replica.core.leader)
+  // `inout` only so that it is not copied.
+  @inline(never) private static func position(of replica: inout Replica) -> (ReplyStamp, NodeID?) {
+    (replica.ownStamp, replica.state.core.leader)
   }
 
-  // In the order of the slots: ReplicaEffects says what depends on it.
+  // ReplicaEffects says what depends on this order.
   private func honour(_ effects: ReplicaEffects) {
-    for action in effects.address {
-      if let event = address.perform(action) { offer(.address(event)) }
-    }
+    let isSent = barrier.admit(effects)
+    if isSent { send(effects) }
+    if let rights = effects.rights { followRights(rights) }
+    if let table = effects.serviceTable { services?.follow(table) }
+    for deed in effects.services { services?.perform(deed) }
+    for answer in effects.answers { port.receive(answer) }
+    for news in effects.news { port.receive(news) }
+    if !effects.scans.isEmpty { scans.submit(effects.scans) }
+    if !effects.applied.isEmpty { followEntries(effects.applied) }
+    for event in effects.events { tell(event) }
+    guard effects.fault != nil || effects.stopped else { return }
+    hasStopped = true
+    timer?.cancel()
+    if let fault = effects.fault { delegate?.failed(fault) } else if isSent { delegate?.stopped() }
+  }
+
+  /// What other nodes can learn of, now or after a restart.
+  private func send(_ effects: ReplicaEffects) {
     if let peers = effects.peers {
-      links.setPeers(
-        peers.members, configuration: peers.configuration, level: peers.level)
+      links.setPeers(peers.members, configuration: peers.configuration, level: peers.level)
     }
     for outbound in effects.frames where !links.send(outbound.frame, to: outbound.to) {
       if outbound.frame.frameClass == .call { offer(.unsent(outbound.frame, to: outbound.to)) }
     }
     links.flush()
-    if let rights = effects.rights { followRights(rights) }
-    if let table = effects.serviceTable { services?.follow(table) }
-    for deed in effects.services { services?.perform(deed) }
-    // After the frames: they take longer to reach a follower's disk than this write takes to reach
-    // its own.
+    // After the frames: they take longer to reach a follower's disk than this write its own.
     if !effects.storage.isEmpty { storage.submit(effects.storage) }
-    for answer in effects.answers { delegate?.answer(answer.reply, tag: answer.tag) }
-    for news in effects.news { delegate?.tell(news) }
     if !effects.snapshots.isEmpty { snapshots.submit(effects.snapshots) }
-    if !effects.scans.isEmpty { scans.submit(effects.scans) }
-    if !effects.applied.isEmpty { followEntries(effects.applied) }
-    for event in effects.events { tell(event) }
-    if let fault = effects.fault {
-      hasStopped = true
-      timer?.cancel()
-      delegate?.failed(fault)
-    } else if effects.stopped {
-      hasStopped = true
-      timer?.cancel()
-      delegate?.stopped()
-    }
   }
 
   // The timer is only ever moved forward: one that fires early costs an empty turn, moving it at
@@ -153,10 +149,7 @@ where Files: Sendable {
     guard next < timerAt, !hasStopped else { return }
     timer?.cancel()
     timerAt = next
-    let wait = next.since(BootClock.now())
-    timer = eventLoop.assumeIsolated().scheduleTask(
-      in: .nanoseconds(Int64(clamping: wait.nanoseconds))
-    ) {
+    timer = eventLoop.schedule(after: next.since(BootClock.now())) {
       self.timerAt = .distantFuture
       self.offer(.timePassed)
     }
@@ -196,7 +189,7 @@ where Files: Sendable {
       log.notice("the cluster is on \(level): programs that do not know it can no longer take part")
     case .changedMembership(let membership):
       log.notice("the cluster has now: \(Self.words(membership))")
-      let isMember = membership.members[replica.settings.id] != nil
+      let isMember = membership.members[replica.state.settings.id] != nil
       if wasMember, !isMember {
         log.notice("was removed from the cluster: takes no part any more, and may be stopped")
       }
@@ -204,9 +197,10 @@ where Files: Sendable {
     case .lacksAddress(let reason):
       log.error(
         """
-        leads, and does not get the cluster's address \(replica.settings.virtualAddress ?? ""): \
+        leads, and does not get the cluster's address \
+        \(replica.state.settings.virtualAddress ?? ""): \
         \(reason). Clients of that address reach nobody; this node serves them at \
-        \(replica.settings.clientAddress)
+        \(replica.state.settings.clientAddress)
         """)
     case .quarantined(let quarantine):
       didQuarantine()

@@ -236,14 +236,16 @@ package struct ServiceDirector: Hashable, Sendable {
   ) -> ServiceOverview {
     let present = candidates(drained, leader: leader, at: now)
     let placement = Placement(entries, present, holders: holders(entries, at: now), at: now)
+    let nodes = heard.keys.map { NodeID($0) } + drained.filter { heard[$0.number] == nil }
     return ServiceOverview(
       lines: entries.map {
         .init(entry: $0, mayFail: min(quorum, placement.mayFail($0.service)))
       },
-      candidates: heard.map { number, heard in
+      candidates: nodes.sorted().map { node in
         .init(
-          node: NodeID(number), isDrained: drained.contains(NodeID(number)),
-          heardMillisecondsAgo: now.since(heard.at).milliseconds, health: heard.report.health)
+          node: node, isDrained: drained.contains(node),
+          heardMillisecondsAgo: heard[node.number].map { now.since($0.at).milliseconds },
+          health: heard[node.number]?.report.health ?? SortedMap())
       })
   }
 }

@@ -1,5 +1,6 @@
 import HTTPAPI
 import NIOCore
+import NetworkTypes
 
 /// Listens in advance on the addresses that this node may come to hold. A host that does not let it
 /// yet, because IPv6 is switched off or another process has the port, is asked again and again: the
@@ -18,10 +19,12 @@ final class AdvanceListening {
   private static let pause = TimeAmount.seconds(2)
 
   init(
-    on addresses: [SocketAddress], _ server: HTTPServer, _ loop: any EventLoop,
+    on addresses: [IPAddress], port: UInt16, _ server: HTTPServer, _ loop: any EventLoop,
     changed: @escaping () -> Void
   ) {
-    self.addresses = addresses
+    self.addresses = addresses.compactMap {
+      try? SocketAddress(ipAddress: "\($0)", port: Int(port))
+    }
     self.server = server
     self.loop = loop
     self.changed = changed

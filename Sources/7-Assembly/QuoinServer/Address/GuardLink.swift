@@ -1,16 +1,11 @@
 import BinaryCodec
 import CProcess
-import Determinism
 import Glibc
 import GuardProtocol
 import NIOCore
 import NIOPosix
 
 /// A connection to the guard, on the node's event loop.
-///
-/// Usually the event loop reads the replies. `await` reads them itself when the node must not
-/// continue before the guard has answered. Both run on one thread, and the socket keeps packets
-/// apart, so each reply is read once.
 final class GuardLink {
   /// Why there is no connection; in words.
   struct Fault: Error, CustomStringConvertible {
@@ -19,7 +14,6 @@ final class GuardLink {
 
   private let descriptor: Int32
   private var channel: (any Channel)?
-  private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.replyBytes)
   private var isClosed = false
   /// Hears every reply; called on the loop.
   private let heard: (GuardReply) -> Void
@@ -75,29 +69,6 @@ final class GuardLink {
     let sent = process_send_passing(
       descriptor, packet, packet.count, sockets, Int32(sockets.count))
     return sent == packet.count
-  }
-
-  /// Blocks until a reply passes `isAnswer`, the connection ends or the deadline comes; whatever
-  /// arrives meanwhile is heard as usual. True: the answer came.
-  func await(
-    until deadline: Instant, now: () -> Instant, _ isAnswer: (GuardReply) -> Bool
-  ) -> Bool {
-    while !isClosed {
-      let count = recv(descriptor, &buffer, buffer.count, Int32(MSG_DONTWAIT))
-      if count > 0 {
-        guard let reply = read(buffer[..<count]) else { return false }
-        heard(reply)
-        if isAnswer(reply) { return true }
-      } else if count == 0 || (errno != EAGAIN && errno != EINTR) {
-        end("the guard is gone")
-      } else {
-        let left = deadline.since(now())
-        guard left > .zero else { return false }
-        var poll = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-        Glibc.poll(&poll, 1, Int32(clamping: (left + .nanoseconds(999_999)).milliseconds))
-      }
-    }
-    return false
   }
 
   /// Closes the connection, so that the guard releases everything. `ended` is not called.

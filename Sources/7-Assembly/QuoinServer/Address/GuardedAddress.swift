@@ -1,4 +1,3 @@
-import BinaryCodec
 import ClientProtocol
 import Determinism
 import GuardProtocol
@@ -8,299 +7,182 @@ import NIOCore
 import NetworkTypes
 import NodeRuntime
 import PeerProtocol
-import PeerSockets
-import PosixStorage
 import RaftCore
 import RaftTypes
 import Replica
 import VirtualIP
 
-/// The virtual IP in mode interface: a guard process puts it on the interface, and the kernel ends
-/// the lease when nobody renews it. On the node's event loop.
-///
-/// Invariant: `leaseEnd` is the latest instant until which anything that this node asked for can
-/// still be open; a release returns when the guard has let go, or after that instant.
+/// The virtual IP in mode interface: an `AddressHost`, and the node's listeners on the address.
 final class GuardedAddress: NodeAddress {
   var offer: (ReplicaInput) -> Void = { _ in }
-  let hello: GuardHello
-  private let path: String
+  private let hello: GuardHello
+  private let host: AddressHost
   private let times: Settings
   private let loop: any EventLoop
   private let server: HTTPServer
   private let log: Logger
   private var listening: AdvanceListening?
-  private var link: GuardLink?
-  /// What the guard can do; nil: it is not connected, or has not said yet.
-  private(set) var standings: [GuardStanding]?
-  /// Why there is no guard.
-  private(set) var complaint = "the guard was not asked yet"
-  private var pause: BackOff
-  private var dice: Dice
-  private var redial: Scheduled<Void>?
-  private var isStopped = false
-  /// The guard's last word was no.
-  private var isRefused = false
-  private var hasCarrier = true
-  private(set) var obstacle = AddressObstacle()
+  private var obstacle = AddressObstacle()
+  private var firstResponse: EventLoopPromise<Void>?
 
-  /// The connections on which the guard speaks for this node when that cannot.
-  private var heirs = Heirs()
-
-  private var openClaim: Term?
-  private(set) var held: Term?
-  private(set) var leaseEnd: Instant?
-  private(set) var announced: Instant?
-  private(set) var conflicts: UInt64 = 0
-  private(set) var lastConflict: (stranger: HardwareAddress, at: Instant)?
+  /// The guard responds within milliseconds, unless it is frozen.
+  private static let startTimeout = TimeSpan.seconds(2)
 
   init(
-    _ hello: GuardHello, guardSocket path: String, times: Settings, server: HTTPServer,
-    on loop: any EventLoop, seed: UInt64, log: Logger
+    _ hello: GuardHello, guardSocket: String, times: Settings, server: HTTPServer,
+    on loop: any EventLoop, log: Logger
   ) {
-    self.hello = hello
-    self.times = times
-    self.path = path
-    self.server = server
-    self.loop = loop
-    self.log = log
-    pause = BackOff(from: .milliseconds(50), to: .seconds(2))
-    dice = Dice(seed: seed)
+    (self.hello, self.times, self.server, self.loop, self.log) = (hello, times, server, loop, log)
+    host = AddressHost(guardSocket: guardSocket, on: loop, log: log) { .addressReleased($0) }
+    host.greeting = { .success(.hello(hello)) }
+    host.onEvent = { [weak self] in self?.handle($0) }
   }
 
-  // MARK: The guard
-
-  /// Connects, waits for the guard's first answer, and listens. A guard that is not there, or
-  /// cannot do what is configured, as while the interface is missing, is asked again while the node
-  /// runs.
+  /// Completes after the guard's first response, so that the node's first claim has the right
+  /// terms.
   func start() -> EventLoopFuture<Void> {
-    connect()
-    if let link {
-      _ = link.await(until: now() + Self.patience, now: now) { reply in
-        switch reply {
-        case .ready, .unusable: true
-        case .claimed, .refused, .released, .lost, .announced, .carrier, .conflict: false
-        }
-      }
-    }
-    server.virtualConnectionWatcher = self
-    let addresses = hello.places.compactMap {
-      try? SocketAddress(ipAddress: $0.address.description, port: Int(hello.port))
-    }
-    let listening = AdvanceListening(on: addresses, server, loop) { [weak self] in self?.survey() }
-    self.listening = listening
-    survey()
-    return listening.start()
+    let response = loop.makePromise(of: Void.self)
+    firstResponse = response
+    let timer = loop.schedule(after: Self.startTimeout) { self.firstResponse.take()?.succeed() }
+    host.connect()
+    return response.futureResult.assumeIsolated().flatMap { [self] in
+      timer.cancel()
+      server.virtualConnectionWatcher = self
+      let listening = AdvanceListening(
+        on: hello.places.map(\.address), port: hello.port, server, loop
+      ) { [weak self] in self?.reportObstacle() }
+      self.listening = listening
+      reportObstacle()
+      return listening.start()
+    }.nonisolated()
   }
 
-  private func survey() {
-    let carrier = hasCarrier ? nil : "the link of \(hello.places[0].interface) is down"
-    obstacle.becomes(
-      standings == nil ? complaint : listening?.complaint ?? carrier, log, offer)
-  }
-
-  /// Hangs up: the guard lets go of what may be left.
-  func stop() {
-    isStopped = true
+  func stop() -> EventLoopFuture<Void> {
     listening?.stop()
-    redial?.cancel()
-    link?.hangUp()
-    link = nil
+    host.stop()
+    return loop.makeSucceededVoidFuture()
   }
 
-  /// How long a start waits for the guard: it answers within milliseconds, unless it is frozen.
-  private static let patience = TimeSpan.seconds(2)
+  func heirsChanged(_ heirs: Heirs) { host.heirs = heirs }
 
-  private func connect() {
-    do throws(GuardLink.Fault) {
-      let link = try GuardLink(
-        to: path, on: loop, heard: { [weak self] in self?.hear($0) },
-        ended: { [weak self] in self?.guardGone($0) })
-      self.link = link
-      if !link.send(.hello(hello)) { guardGone("the guard takes no message") }
-    } catch {
-      complaint = error.description
-      isRefused = false
-      survey()
-      dialLater()
-    }
+  func announce() {
+    if let term = host.held { host.send(.announce(term)) }
   }
 
-  private func dialLater() {
-    guard !isStopped else { return }
-    let wait = pause.next(&dice)
-    redial = loop.assumeIsolated().scheduleTask(
-      in: .nanoseconds(Int64(clamping: wait.nanoseconds))
-    ) { self.connect() }
-  }
-
-  private func guardGone(_ reason: String) {
-    link?.hangUp()
-    link = nil
-    // Its last message explains more than the closed connection.
-    if !isRefused { complaint = reason }
-    standings = nil
-    survey()
-    server.resetVirtualAddress()
-    if let term = held {
-      held = nil
-      offer(.address(.lost(term, .guardGone)))
-    }
-    if let term = openClaim {
-      openClaim = nil
-      // The claim may have been granted, and the guard may have told the peers that it is over.
-      offer(.address(.lost(term, .guardGone)))
-      offer(.address(.refused(term, .unavailable(complaint))))
-    }
-    dialLater()
-  }
-
-  // MARK: What the policy wants
-
-  func perform(_ action: AddressAction) -> AddressEvent? {
+  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
     switch action {
-    case .probe:
-      _ = link?.send(.probe)
-      return nil
-    case .claim(let term, let until): return claim(term, until: until)
-    case .renew(let term, let until):
-      guard held == term || openClaim == term else { return nil }
-      leaseEnd = max(leaseEnd ?? until, until)
-      // One that cannot be sent renews nothing; the lease runs out on both sides.
-      _ = link?.send(.renew(term, until: until))
-      return nil
+    case .probe: host.send(.probe)
+    case .claim(let term, let until):
+      let refusal =
+        (host.obstacle ?? listening?.complaint).map { .unavailable($0) }
+        ?? host.claim(term, until: until)
+      if let refusal { offer(.address(.refused(term, refusal))) }
+    case .renew(let term, let until): host.renew(term, until: until)
     case .release:
-      release()
-      return nil
-    case .announce(let term):
-      _ = link?.send(.announce(term))
-      return nil
-    case .tickle(let flows):
-      // What cannot be sent costs some clients their own patience, and nothing else.
-      _ = link?.send(.tickle(flows))
-      return nil
-    }
-  }
-
-  private func claim(_ term: Term, until: Instant) -> AddressEvent? {
-    guard let link, standings != nil else { return .refused(term, .unavailable(complaint)) }
-    if let reason = listening?.complaint { return .refused(term, .unavailable(reason)) }
-    leaseEnd = max(leaseEnd ?? until, until)
-    openClaim = term
-    leaveWill()
-    guard link.send(.claim(term, until: until)) else {
-      openClaim = nil
-      return .refused(term, .unavailable("the guard takes no message: is it frozen?"))
+      if server.holdsVirtualAddress { log.notice("gives the address up") }
+      server.resetVirtualAddress()
+      if host.held == nil, let term = host.term { offer(.address(.refused(term, .busy))) }
+      return host.leaseEnd == nil ? nil : host.release(host.term ?? .zero)
+    case .announce(let term): host.send(.announce(term))
+    // If it cannot be sent, those clients wait for their own timeout.
+    case .tickle(let flows): host.send(.tickle(flows))
     }
     return nil
   }
 
-  /// The message that the guard sends to the peers when this process is gone, so that they need not
-  /// wait for the end of the lease.
-  private func leaveWill() {
-    guard let term = held ?? openClaim else { return }
-    let sockets = heirs.sockets().prefix(GuardProtocol.Limits.willSockets)
-    // One that cannot be sent costs a successor the wait.
-    _ = link?.send(.lastWill(heirs.word(.addressReleased(term))), passing: Array(sockets))
-  }
-
-  func heirsChanged(_ heirs: Heirs) {
-    self.heirs = heirs
-    leaveWill()
-  }
-
-  /// When it returns, the connections are reset, the gate is shut and the address is gone: the
-  /// guard said so, or every lease is over.
-  private func release() {
-    if server.holdsVirtualAddress { log.notice("gives the address up") }
-    server.resetVirtualAddress()
-    let term = held ?? openClaim ?? .zero
-    // The answer to the claim is its end, whatever the guard still says of it.
-    if let open = openClaim { offer(.address(.refused(open, .busy))) }
-    held = nil
-    openClaim = nil
-    guard let end = leaseEnd else { return }
-    leaseEnd = nil
-    var isReleased = false
-    if let link, link.send(.release(term)) {
-      isReleased = link.await(until: end, now: now) { $0 == .released(term) }
-    }
-    guard !isReleased else { return }
-    log.warning("the guard does not answer: waits until its lease is over")
-    waitOut(end)
-  }
-
-  private func waitOut(_ end: Instant) {
-    while true {
-      let left = end.since(now())
-      guard left > .zero else { return }
-      Pause.sleep(left)
-    }
-  }
-
-  // MARK: What the guard says
-
-  private func hear(_ reply: GuardReply) {
-    switch reply {
+  private func handle(_ event: AddressHost.Event) {
+    switch event {
     case .ready(let standings):
-      guard standings.count == hello.places.count else { return }
-      self.standings = standings
-      isRefused = false
-      complaint = ""
-      pause.reset()
-      hasCarrier = true
-      survey()
-      for (place, standing) in zip(hello.places, standings) { tell(place, standing) }
+      for (place, standing) in zip(hello.places, standings) { logTier(standing.tier, of: place) }
       if let tier { offer(.addressTerms(VirtualAddress.terms(tier, times))) }
-    case .unusable(let reason):
-      complaint = reason
-      isRefused = true
-      pause.slowDown()
-      survey()
+    case .changed, .released: break
     case .claimed(let term):
-      guard openClaim == term else { return }
-      openClaim = nil
-      held = term
       server.admitToVirtualAddress()
       log.notice("holds the address in term \(term.number)")
       offer(.address(.claimed(term)))
     case .refused(let term, let refusal):
-      guard openClaim == term else { return }
-      openClaim = nil
-      leaseEnd = nil
-      log.info("the guard refuses the address in term \(term.number): \(refusal)")
-      offer(.address(.refused(term, AddressRefusal(refusal))))
-    case .released: break
+      log.info("the guard refused the address in term \(term.number): \(refusal.sentence)")
+      offer(.address(.refused(term, refusal)))
     case .lost(let term, let loss):
       server.resetVirtualAddress()
-      guard held == term || openClaim == term else { return }
-      held = nil
-      openClaim = nil
-      leaseEnd = nil
+      guard let term else { return }
       log.error("lost the address of term \(term.number): \(loss)")
-      offer(.address(.lost(term, AddressLoss(loss))))
-    case .announced(_, let at): announced = at
-    case .carrier(let isThere):
-      hasCarrier = isThere
-      survey()
-    case .conflict(let address, let stranger):
-      conflicts += 1
-      lastConflict = (stranger, now())
-      log.error("\(stranger) says that it has the cluster's address \(address): find it")
+      offer(.address(.lost(term, loss)))
+    case .disconnected(let held, let claiming):
+      server.resetVirtualAddress()
+      // A pending claim may have been granted, and the guard may have told the peers of its end.
+      if let term = held ?? claiming { offer(.address(.lost(term, .guardGone))) }
+      if let claiming { offer(.address(.refused(claiming, .unavailable(host.obstacle ?? "")))) }
     }
+    reportObstacle()
+    firstResponse.take()?.succeed()
   }
 
-  private func tell(_ place: GuardHello.Place, _ standing: GuardStanding) {
-    switch standing.tier {
-    case .gate:
-      log.info("the guard is ready for \(place.address) on \(place.interface): gate and lifetime")
-    case .lifetimeOnly(let reason):
-      log.warning(
-        """
-        the guard has no gate for \(place.address) on \(place.interface), \(reason): a frozen \
-        holder keeps it for up to \(hello.lifetimeSeconds) s longer
-        """)
-    }
+  private func reportObstacle() {
+    let carrier = host.hasCarrier ? nil : "the link of \(hello.places[0].interface) is down"
+    obstacle.becomes(host.obstacle ?? listening?.complaint ?? carrier, log, offer)
   }
 
-  func now() -> Instant { ReplicaLoop<PosixFileSystem, PeerHub>.now() }
+  private func logTier(_ tier: GuardTier, of place: GuardHello.Place) {
+    let name = "\(place.address) on \(place.interface)"
+    guard case .lifetimeOnly(let reason) = tier else {
+      return log.info("the guard is ready for \(name): gate and lifetime")
+    }
+    log.warning(
+      """
+      the guard has no gate for \(name), \(reason): a frozen holder keeps it for up to \
+      \(hello.lifetimeSeconds) s longer
+      """)
+  }
+
+  /// The cluster has to wait for the weakest of the addresses.
+  private var tier: AddressTier? {
+    host.standings.map { $0.allSatisfy { $0.tier == .gate } ? .gate : .lifetime }
+  }
+
+  var report: AddressReport {
+    let now = BootClock.now()
+    var report = AddressReport()
+    report.mode = .interface
+    report.endpoints = hello.places.map {
+      HostPort(host: "\($0.address)", port: hello.port).description
+    }
+    report.interface = hello.places.first?.interface
+    report.remark = obstacle.reason ?? ""
+    report.tier = tier ?? .none
+    for standing in host.standings ?? [] where obstacle.reason == nil {
+      if case .lifetimeOnly(let reason) = standing.tier { report.remark = reason }
+    }
+    report.hardware = host.standings?.first?.hardware.description
+    report.heldTerm = host.held
+    report.leaseLeftMilliseconds = host.held == nil ? nil : host.leaseEnd?.since(now).milliseconds
+    report.announcedMillisecondsAgo = host.announced.map { now.since($0).milliseconds }
+    report.conflicts = host.conflicts
+    report.lastConflict = host.lastConflict.map {
+      .init(hardware: $0.host.description, millisecondsAgo: now.since($0.at).milliseconds)
+    }
+    return report
+  }
+}
+
+extension GuardedAddress: VirtualConnectionWatcher {
+  func opened(local: SocketAddress, remote: SocketAddress) {
+    if let flow = Flow(local, remote) { offer(.flows(opened: [flow], closed: [])) }
+  }
+
+  func closed(local: SocketAddress, remote: SocketAddress) {
+    if let flow = Flow(local, remote) { offer(.flows(opened: [], closed: [flow])) }
+  }
+}
+
+extension Flow {
+  /// Nil unless it is TCP over IP.
+  fileprivate init?(_ local: SocketAddress, _ remote: SocketAddress) {
+    guard let own = local.ipAddress.flatMap({ IPAddress($0) }),
+      let other = remote.ipAddress.flatMap({ IPAddress($0) }), own.family == other.family,
+      let ownPort = local.port.flatMap({ UInt16(exactly: $0) }),
+      let otherPort = remote.port.flatMap({ UInt16(exactly: $0) })
+    else { return nil }
+    self.init(local: own, localPort: ownPort, remote: other, remotePort: otherPort)
+  }
 }

@@ -6,18 +6,15 @@ import Logging
 import NIOCore
 import NetworkTypes
 import NodeRuntime
-import PeerSockets
-import PosixStorage
 import RaftTypes
 import Replica
 import VirtualIP
 
-/// The virtual IP in mode command: the operator's program moves it, by whatever interface a cloud
-/// has. On the node's event loop.
+/// The virtual IP in mode command: the operator's program moves it, through a cloud's API for
+/// example.
 ///
-/// It runs as `PROGRAM claim|release ADDRESS TERM`, once an address, under the same lease as a
-/// guard: a claim that is not done when the lease ends is killed and counts as refused, and so is
-/// a release. Nothing ends the lease of a node that is frozen: the next holder's claim must take
+/// It runs as `PROGRAM claim|release ADDRESS TERM`, once for each address, and is killed if it
+/// outlasts the lease. Nothing ends the hold of a frozen node: the next holder's claim must take
 /// the address away from it.
 final class HookedAddress: NodeAddress {
   var offer: (ReplicaInput) -> Void = { _ in }
@@ -26,66 +23,50 @@ final class HookedAddress: NodeAddress {
   private let loop: any EventLoop
   private let server: HTTPServer
   private let log: Logger
-
-  private struct Claim {
-    let term: Term
-    var running: [Hook]
-  }
-
-  private var claim: Claim?
-  private var held: Term?
-  private var leaseEnd: Instant?
-  private var watch: Scheduled<Void>?
   private var listening: AdvanceListening?
-  private var nextSurvey: Scheduled<Void>?
   private var obstacle = AddressObstacle()
+  private var nextCheck: Scheduled<Void>?
+
+  /// The hold, or the claim that is pending.
+  private var term: Term?
+  private var leaseEnd = Instant(nanoseconds: 0)
+  private var expiry: Scheduled<Void>?
+  private var claims: [Hook] = []
+  private var pendingClaims = 0
+  private var releasing: EventLoopFuture<Void>?
+
+  /// What a release gets even after the lease has expired.
+  private static let releaseTimeout = TimeSpan.milliseconds(50)
+  /// The program may come with a disk that is mounted late, or with an upgrade.
+  private static let checkInterval = TimeSpan.seconds(2)
 
   init(
     _ plan: VirtualAddress.Plan, program: String, server: HTTPServer, on loop: any EventLoop,
     log: Logger
   ) {
-    self.plan = plan
-    self.program = program
-    self.server = server
-    self.loop = loop
-    self.log = log
+    (self.plan, self.program, self.server, self.loop, self.log) = (plan, program, server, loop, log)
   }
 
-  /// How often a running program is checked; it takes a hundred times as long.
-  private static let glancePause = TimeSpan.milliseconds(5)
-
-  /// How often this node looks whether the program is there: it may come with a disk that is
-  /// mounted late, or with an upgrade.
-  private static let surveyPause = TimeAmount.seconds(2)
-
   func start() -> EventLoopFuture<Void> {
-    let addresses = plan.addresses.compactMap {
-      try? SocketAddress(ipAddress: $0.description, port: Int(plan.port))
+    let listening = AdvanceListening(on: plan.addresses, port: plan.port, server, loop) {
+      [weak self] in self?.checkProgram()
     }
-    let listening = AdvanceListening(on: addresses, server, loop) { [weak self] in self?.look() }
     self.listening = listening
-    survey()
+    checkProgram()
     return listening.start()
   }
 
-  func stop() {
-    nextSurvey?.cancel()
+  func stop() -> EventLoopFuture<Void> {
+    nextCheck?.cancel()
     listening?.stop()
-    release()
+    return release() ?? loop.makeSucceededVoidFuture()
   }
 
-  private func survey() {
-    look()
-    nextSurvey = loop.assumeIsolated().scheduleTask(in: Self.surveyPause) { [weak self] in
-      self?.survey()
-    }
-  }
-
-  private func look() {
-    let found =
-      Executable.isThere(program)
-      ? listening?.complaint : "\(program) (vip.command) is no program that this user may run"
-    obstacle.becomes(found, log, offer)
+  private func checkProgram() {
+    let missing = "\(program) (vip.command) is no program that this user may run"
+    obstacle.becomes(Executable.isThere(program) ? listening?.complaint : missing, log, offer)
+    nextCheck?.cancel()
+    nextCheck = loop.schedule(after: Self.checkInterval) { [weak self] in self?.checkProgram() }
   }
 
   var report: AddressReport {
@@ -95,121 +76,104 @@ final class HookedAddress: NodeAddress {
     report.tier = .command
     report.remark =
       obstacle.reason ?? "\(program) moves it; a frozen holder keeps it until the next claim"
-    report.heldTerm = held
-    if held != nil { report.leaseLeftMilliseconds = leaseEnd?.since(now()).milliseconds }
+    report.heldTerm = pendingClaims == 0 ? term : nil
+    report.leaseLeftMilliseconds = report.heldTerm.map { _ in
+      leaseEnd.since(BootClock.now()).milliseconds
+    }
     return report
   }
 
-  func perform(_ action: AddressAction) -> AddressEvent? {
+  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
     switch action {
-    case .claim(let term, let until): return begin(term, until: until)
-    case .renew(let term, let until):
-      if held == term || claim?.term == term { leaseEnd = max(leaseEnd ?? until, until) }
+    case .claim(let term, let until): claim(term, until: until)
+    case .renew(let term, let until): if self.term == term { leaseEnd = max(leaseEnd, until) }
     case .release:
-      // Its answer to an open claim is the end of it.
-      if let claim { offer(.address(.refused(claim.term, .busy))) }
-      release()
-    // The program tells whom it has to.
+      if let term, pendingClaims > 0 { offer(.address(.refused(term, .busy))) }
+      return release()
+    // The program notifies whoever needs to know.
     case .probe, .announce, .tickle: break
     }
     return nil
   }
 
-  private func begin(_ term: Term, until: Instant) -> AddressEvent? {
-    if let reason = obstacle.reason { return .refused(term, .unavailable(reason)) }
-    let running: [Hook]
+  private func claim(_ term: Term, until: Instant) {
+    // The release of a failed claim could undo this one.
+    if let refusal = releasing == nil ? obstacle.reason.map(AddressRefusal.unavailable) : .busy {
+      return offer(.address(.refused(term, refusal)))
+    }
+    (self.term, leaseEnd, pendingClaims) = (term, until, plan.addresses.count)
     do throws(SpawnError) {
-      running = try run("claim", term)
+      for address in plan.addresses {
+        let words = [program, "claim", "\(address)", "\(term.number)"]
+        claims.append(try Hook(words, until: .distantFuture, on: loop, completion: claimEnded))
+      }
+      watchLease()
     } catch {
-      return .refused(term, .unavailable(error.description))
-    }
-    claim = Claim(term: term, running: running)
-    leaseEnd = until
-    glance()
-    return nil
-  }
-
-  /// Looks at the claim under way, and at the end of the lease.
-  private func glance() {
-    watch = loop.assumeIsolated().scheduleTask(
-      in: .nanoseconds(Int64(Self.glancePause.nanoseconds))
-    ) {
-      self.proceed()
-      if self.claim != nil || self.held != nil { self.glance() }
+      failClaim(error.description)
     }
   }
 
-  private func proceed() {
-    let isOver = leaseEnd.map { now() >= $0 } ?? true
-    if var open = claim {
-      var isRefused = false
-      open.running.removeAll { hook in
-        guard let isDone = hook.outcome() else { return false }
-        if !isDone { isRefused = true }
-        return true
-      }
-      claim = open
-      if isRefused || (isOver && !open.running.isEmpty) {
-        let reason = isRefused ? "\(program) failed" : "\(program) was not done within the lease"
-        log.warning("\(reason) in term \(open.term.number)")
-        release()
-        offer(.address(.refused(open.term, .unavailable(reason))))
-      } else if open.running.isEmpty {
-        claim = nil
-        held = open.term
-        server.admitToVirtualAddress()
-        log.notice("holds the address in term \(open.term.number), says \(program)")
-        offer(.address(.claimed(open.term)))
-      }
-    } else if let term = held, isOver {
-      log.error("the lease of term \(term.number) is over")
-      release()
+  private func claimEnded(_ outcome: Hook.Outcome) {
+    guard outcome == .succeeded else { return failClaim("\(program) failed") }
+    pendingClaims -= 1
+    guard pendingClaims == 0, let term else { return }
+    server.admitToVirtualAddress()
+    log.notice("holds the address in term \(term.number), says \(program)")
+    offer(.address(.claimed(term)))
+  }
+
+  private func failClaim(_ reason: String) {
+    guard let term else { return }
+    log.warning("\(reason) in term \(term.number)")
+    // Until the program has undone its work, the claim must count as pending.
+    release()?.assumeIsolated().whenSuccess {
+      self.offer(.address(.refused(term, .unavailable(reason))))
+    }
+  }
+
+  private func watchLease() {
+    guard let term else { return }
+    let left = leaseEnd.since(BootClock.now())
+    if left > .zero {
+      expiry = loop.schedule(after: left) { self.watchLease() }
+    } else if pendingClaims > 0 {
+      failClaim("\(program) was not done within the lease")
+    } else {
+      log.error("the lease of term \(term.number) has expired")
+      _ = release()
       offer(.address(.lost(term, .expired)))
     }
   }
 
-  /// Resets the connections, then runs the program and waits for it, for the rest of the lease; a
-  /// lease that is over leaves it `least`.
-  private func release() {
-    watch?.cancel()
+  /// - Returns: completes when the program has ended; nil if nothing is being released.
+  private func release() -> EventLoopFuture<Void>? {
     server.resetVirtualAddress()
-    guard let term = held ?? claim?.term else { return }
-    for hook in claim?.running ?? [] { hook.kill() }
-    claim = nil
-    held = nil
-    let deadline = max(leaseEnd ?? .distantFuture, now() + Self.least)
-    leaseEnd = nil
+    guard let term = term.take() else { return releasing }
+    expiry?.cancel()
+    for hook in claims { hook.kill() }
+    (claims, pendingClaims) = ([], 0)
+    let deadline = max(leaseEnd, BootClock.now() + Self.releaseTimeout)
+    let runs = plan.addresses.map { run(["release", "\($0)", "\(term.number)"], until: deadline) }
+    let done = EventLoopFuture.andAllComplete(runs, on: loop)
+    releasing = done
+    done.assumeIsolated().whenSuccess { self.releasing = nil }
+    return done
+  }
+
+  private func run(_ words: [String], until deadline: Instant) -> EventLoopFuture<Void> {
+    let done = loop.makePromise(of: Void.self)
     do throws(SpawnError) {
-      for hook in try run("release", term) { wait(for: hook, until: deadline) }
+      try Hook([program] + words, until: deadline, on: loop) { [log, program] outcome in
+        if outcome == .failed { log.error("\(program) release failed") }
+        if outcome == .timedOut {
+          log.error("\(program) release outlasted the lease, and was killed")
+        }
+        done.succeed()
+      }
     } catch {
       log.error("\(error)")
+      done.succeed()
     }
+    return done.futureResult
   }
-
-  /// A program that only takes an address off an interface needs some milliseconds.
-  private static let least = TimeSpan.milliseconds(50)
-
-  private func wait(for hook: Hook, until deadline: Instant) {
-    while true {
-      if let isDone = hook.outcome() {
-        if !isDone { log.error("\(program) release failed") }
-        return
-      }
-      guard now() < deadline else {
-        log.error("\(program) release was not done within the lease, and was killed")
-        return hook.kill()
-      }
-      Pause.sleep(.milliseconds(1))
-    }
-  }
-
-  private func run(_ verb: String, _ term: Term) throws(SpawnError) -> [Hook] {
-    var hooks: [Hook] = []
-    for address in plan.addresses {
-      hooks.append(try Hook(program, [verb, address.description, "\(term.number)"]))
-    }
-    return hooks
-  }
-
-  private func now() -> Instant { ReplicaLoop<PosixFileSystem, PeerHub>.now() }
 }

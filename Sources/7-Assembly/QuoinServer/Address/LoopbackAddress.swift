@@ -39,7 +39,10 @@ final class LoopbackAddress: NodeAddress {
 
   func start() -> EventLoopFuture<Void> { loop.makeSucceededVoidFuture() }
 
-  func stop() { server.closeVirtualAddress() }
+  func stop() -> EventLoopFuture<Void> {
+    server.closeVirtualAddress()
+    return loop.makeSucceededVoidFuture()
+  }
 
   var report: AddressReport {
     var report = AddressReport()
@@ -52,7 +55,7 @@ final class LoopbackAddress: NodeAddress {
     return report
   }
 
-  func perform(_ action: AddressAction) -> AddressEvent? {
+  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
     guard let address, let endpoint else { return nil }
     switch action {
     case .release:

@@ -13,7 +13,7 @@ extension VirtualAddress {
   /// What performs the policy's wishes in this mode.
   func table(
     for identity: DiskIdentity, times settings: Settings, server: HTTPServer,
-    on loop: any EventLoop, seed: UInt64, log: Logger
+    on loop: any EventLoop, log: Logger
   ) throws -> any NodeAddress {
     switch self {
     case .none: return try LoopbackAddress(nil, server: server, on: loop, log: log)
@@ -25,7 +25,7 @@ extension VirtualAddress {
         places: plan.addresses.map { .init(address: $0, interface: interface) },
         lifetimeSeconds: Self.lifetime(settings), port: plan.port)
       return GuardedAddress(
-        hello, guardSocket: path, times: settings, server: server, on: loop, seed: seed, log: log)
+        hello, guardSocket: path, times: settings, server: server, on: loop, log: log)
     case .command(let plan, let program):
       return HookedAddress(plan, program: program, server: server, on: loop, log: log)
     }

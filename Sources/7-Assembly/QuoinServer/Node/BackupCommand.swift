@@ -15,7 +15,7 @@ struct BackupCommand {
 
   private let program: String
   private let directory: String
-  private var running: (process: Hook, version: Version, deadline: NIODeadline)?
+  private var running: (process: ChildProcess, version: Version, deadline: NIODeadline)?
   private var copied = Version()
   private var ended = NIODeadline.distantPast
   /// How long a change of the heartbeat alone waits. It doubles while the cluster is idle, so that
@@ -40,7 +40,9 @@ struct BackupCommand {
     guard !isRunning, version != copied, attemptsLeft != 0, now >= due(version) else { return }
     attemptsLeft? -= 1
     do throws(SpawnError) {
-      running = (try Hook(program, [directory]), version, now + Self.timeout)
+      running = (
+        try ChildProcess(Invocation([program, directory]), as: .task), version, now + Self.timeout
+      )
     } catch {
       (failure, ended) = (error.description, now)
     }
@@ -77,7 +79,7 @@ struct BackupCommand {
 
   private mutating func collect(_ now: NIODeadline) {
     guard let run = running else { return }
-    switch run.process.outcome() {
+    switch run.process.exitStatus().map({ $0 == .exited(0) }) {
     case true?:
       idlePause = run.version.files == copied.files ? min(idlePause * 2, Self.timeout) : Self.pause
       (copied, failure) = (run.version, nil)

@@ -10,17 +10,17 @@ import RaftTypes
 import Replica
 
 extension ClientGateway: EtcdPort {
-  var cluster: ClusterID? { replica?.replica.settings.cluster }
+  var cluster: ClusterID? { replica?.replica.state.settings.cluster }
 
-  var oldestRevision: Revision { replica?.replica.store.oldestRevision ?? Revision(1) }
+  var oldestRevision: Revision { replica?.replica.state.store.oldestRevision ?? Revision(1) }
 
-  var leader: NodeID? { replica?.leader }
+  var leader: NodeID? { port.leader }
 
   var ownStatus: NodeStatus { condition.status }
 
   var isEncrypted: Bool { security?.isForAllClients ?? false }
 
-  var keyHash: UInt64 { replica?.replica.store.keyHash ?? 0 }
+  var keyHash: UInt64 { replica?.replica.state.store.keyHash ?? 0 }
 }
 
 extension EtcdServer: DocumentAPI {

@@ -38,21 +38,22 @@ extension ClientGateway {
       Double(services?.openContexts ?? 0))
     page.gauge(
       "quoin_watches", "Open watches and waits for a change.",
-      Double(max(followed.count, loop.replica.watchCount)))
+      Double(max(port.subscriptionCount, loop.replica.watchCount)))
     write(loop.replica, to: &page)
   }
 
   private func write(_ replica: Replica, to page: inout MetricsPage) {
     let status = replica.ownStatus
     page.gauge("quoin_raft_term", "Current term.", Double(status.term.number))
-    page.gauge("quoin_raft_is_leader", "1 on the leader.", replica.core.isLeader ? 1 : 0)
+    page.gauge("quoin_raft_is_leader", "1 on the leader.", replica.state.core.isLeader ? 1 : 0)
     page.gauge(
-      "quoin_raft_has_leader", "1 when a leader is known.", replica.core.leader == nil ? 0 : 1)
-    if replica.core.isLeader {
+      "quoin_raft_has_leader", "1 when a leader is known.", replica.state.core.leader == nil ? 0 : 1
+    )
+    if replica.state.core.isLeader {
       page.gauge(
         "quoin_cluster_can_lose",
         "Voters that may fail before writes stop; the leader alone knows, and says it.",
-        Double(replica.core.spareVoters))
+        Double(replica.state.core.spareVoters))
     }
     page.gauge("quoin_raft_last_index", "End of the log.", Double(status.lastIndex.number))
     page.gauge("quoin_raft_commit_index", "Committed entries.", Double(status.commitIndex.number))
@@ -69,16 +70,16 @@ extension ClientGateway {
     page.gauge("quoin_store_keys", "Keys that exist.", Double(status.keys))
     page.gauge(
       "quoin_store_bytes", "Bytes of the keys that exist and of their values.",
-      Double(replica.store.statistics.keyValueBytes))
+      Double(replica.state.store.statistics.keyValueBytes))
     page.gauge(
       "quoin_store_history_bytes", "Bytes of old versions that can be read.",
-      Double(replica.store.statistics.historyBytes))
+      Double(replica.state.store.statistics.historyBytes))
     page.gauge(
       "quoin_store_history_records", "Old versions and tombstones that can be read.",
-      Double(replica.store.statistics.historyRecords))
+      Double(replica.state.store.statistics.historyRecords))
     page.gauge(
       "quoin_store_held_versions", "Versions dropped that somebody may still be reading.",
-      Double(replica.store.heldVersions))
+      Double(replica.state.store.heldVersions))
     writeHealth(of: replica, to: &page)
   }
 

@@ -12,8 +12,9 @@ import RaftCore
 import RaftTypes
 import Replica
 
-/// Between the services and the replica loop: routes responses back. On their event loop.
-final class ClientGateway: CallPort, RequestPort {
+/// What the protocols show of a working node beside its keys: status, metrics and snapshot files.
+final class ClientGateway: RequestPort {
+  let port: ReplicaPort
   weak var replica: ReplicaLoop<PosixFileSystem, PeerHub>?
   /// How the node would hold the cluster's address.
   var address: (any NodeAddress)?
@@ -28,41 +29,12 @@ final class ClientGateway: CallPort, RequestPort {
   var security: NodeSecurity?
   weak var services: Services?
   var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
-  private var askers = AskerTable()
-  private(set) var followed: [UInt64: FollowedCall] = [:]
-  private var lastTag: UInt64 = 0
 
-  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
-    replica?.offer(.call(call, tag: askers.admit(receiver, tag: tag)))
-  }
-
-  func answer(_ reply: ClientReply, tag: UInt64) {
-    let asker = askers.take(tag)
-    asker.receiver.deliver(reply, tag: asker.tag)
-  }
-
-  func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
-    lastTag += 1
-    let followed = FollowedCall(lastTag, for: subscriber, at: self)
-    self.followed[lastTag] = followed
-    replica?.offer(.subscribe(call, tag: lastTag))
-    return followed
-  }
-
-  func tell(_ news: WatchNews) {
-    guard let followed = followed[news.tag] else { return }
-    if case .end = news.body { self.followed[news.tag] = nil }
-    followed.hear(news.body)
-  }
-
-  func forget(_ tag: UInt64) {
-    guard followed.removeValue(forKey: tag) != nil else { return }
-    replica?.offer(.unsubscribe(tag: tag))
-  }
+  init(_ port: ReplicaPort) { self.port = port }
 
   func read(_ wish: SnapshotWish, for taker: any SnapshotTaker) {
     guard let snapshots, let loop = replica?.eventLoop,
-      let position = wish.position ?? replica?.replica.core.snapshot?.position
+      let position = wish.position ?? replica?.replica.state.core.snapshot?.position
     else { return taker.take(nil) }
     let (waiting, this) = (
       NIOLoopBound(taker, eventLoop: loop), NIOLoopBound(self, eventLoop: loop)
@@ -78,17 +50,14 @@ final class ClientGateway: CallPort, RequestPort {
     }
   }
 
-  var stamp: ReplyStamp {
-    replica?.stamp
-      ?? ReplyStamp(node: NodeID(0), term: .zero, index: .zero, revision: Revision(0))
-  }
+  var stamp: ReplyStamp { port.stamp }
 
   var condition: NodeCondition {
     guard let replica = replica?.replica else {
       preconditionFailure("ClientGateway: asked before the node was built")
     }
     let status = replica.ownStatus
-    let hasLeader = replica.core.leader != nil
+    let hasLeader = replica.state.core.leader != nil
     let lag = replica.lag
     let lack =
       if lag > 0 {
@@ -99,8 +68,10 @@ final class ClientGateway: CallPort, RequestPort {
         ""
       }
     return NodeCondition(
-      isAlive: true, disk: replica.settings.incarnation, cluster: replica.settings.cluster,
-      status: status, oldestRevision: replica.store.oldestRevision, leader: replica.leaderHint,
+      isAlive: true, disk: replica.state.settings.incarnation,
+      cluster: replica.state.settings.cluster,
+      status: status, oldestRevision: replica.state.store.oldestRevision,
+      leader: replica.leaderHint,
       lag: lag,
       checks: [
         membership(of: replica),
@@ -109,8 +80,8 @@ final class ClientGateway: CallPort, RequestPort {
           detail: hasLeader ? "" : "no leader is known: is a majority of the voters running?"),
         .init(name: "caught_up", isPassed: lack.isEmpty, detail: lack),
         .init(
-          name: "state", isPassed: replica.core.stateIsSound,
-          detail: replica.core.stateIsSound
+          name: "state", isPassed: replica.state.core.stateIsSound,
+          detail: replica.state.core.stateIsSound
             ? "" : "the state is damaged, and is being replaced by another node's"),
         .init(
           name: "disk", isPassed: !replica.isDiskFull,
@@ -119,12 +90,12 @@ final class ClientGateway: CallPort, RequestPort {
   }
 
   private func membership(of replica: Replica) -> NodeCondition.Check {
-    guard let membership = replica.core.membership else {
+    guard let membership = replica.state.core.membership else {
       return .init(
         name: "member", isPassed: false,
         detail: "this disk is new and waits for the leader to fill it. " + WaitingPort.remedy)
     }
-    let isMember = membership.members[replica.settings.id] != nil
+    let isMember = membership.members[replica.state.settings.id] != nil && !replica.state.isRemoved
     return .init(
       name: "member", isPassed: isMember,
       detail: isMember ? "" : "this node is no member of the cluster (any more): stop it")
@@ -138,7 +109,7 @@ final class ClientGateway: CallPort, RequestPort {
     return report
   }
 
-  var addressLedger: AddressLedger { replica?.replica.store.addresses ?? AddressLedger() }
+  var addressLedger: AddressLedger { replica?.replica.state.store.addresses ?? AddressLedger() }
 
   func announceAddress() { address?.announce() }
 }

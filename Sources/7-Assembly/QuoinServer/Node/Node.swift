@@ -72,8 +72,9 @@ final class Node: RunningNode {
         process: random.next()),
       seed: random.next(), logger: log)
     for place in disk.moved?.places ?? [] { hub.moved[place.id] = place.peerAddress }
-    gateway = ClientGateway()
-    let requests = Services(port: gateway, environment: EventLoopEnvironment(loop))
+    let port = ReplicaPort(node: identity.node)
+    gateway = ClientGateway(port)
+    let requests = Services(port: port, environment: EventLoopEnvironment(loop))
     audit = configuration.auditFile.map { AuditLog($0, log: log) }
     authentication = AuthenticationState(
       disk.store.rights, for: requests, directory: disk.files.root, on: loop, log: log)
@@ -85,16 +86,16 @@ final class Node: RunningNode {
     security.secure(hub, server)
     server.documents = etcd
     address = try configuration.virtualAddress.table(
-      for: identity, times: settings.consensus, server: server, on: loop, seed: random.next(),
-      log: log)
+      for: identity, times: settings.consensus, server: server, on: loop, log: log)
     gateway.address = address
     replica = ReplicaLoop(
       eventLoop: loop,
       replica: Replica(
         settings: settings, recovered: Recovered(disk.recovery), store: disk.store,
-        seed: random.next(), at: ReplicaLoop<PosixFileSystem, PeerHub>.now(),
+        seed: random.next(), at: BootClock.now(),
         since: disk.began),
-      links: hub, storage: storage, snapshots: snapshots, scans: scans, address: address, log: log)
+      port: port, links: hub, storage: storage, snapshots: snapshots, scans: scans,
+      address: address, log: log)
     let turns = replica
     services = configuration.serviceSetting(identity, on: loop, log: log).map { setting in
       ServiceHost(setting) { [weak turns] in turns?.offer($0) }
@@ -179,11 +180,11 @@ final class Node: RunningNode {
   func close() -> EventLoopFuture<Void> {
     nextLook?.cancel()
     relocation?.stop()
-    address.stop()
+    let released = address.stop()
     etcd.drain()
     authentication.stop()
     services?.stop()
-    return server.drain(within: .seconds(1)).assumeIsolated().flatMap {
+    return server.drain(within: .seconds(1)).and(released).assumeIsolated().flatMap { _ in
       self.hub.close()
     }.flatMap {
       let backedUp = self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
@@ -192,6 +193,7 @@ final class Node: RunningNode {
       let written = self.loop.makePromise(of: Void.self)
       let last = self.replica.replica.lastSnapshot
       let snapshots = self.snapshots
+      self.gateway.port.abandonAll()
       self.scans.stop()
       self.audit?.stop()
       self.storage.stop { snapshots.stop(writing: last) { written.succeed() } }
@@ -201,8 +203,6 @@ final class Node: RunningNode {
 }
 
 extension Node: ReplicaLoopDelegate {
-  func answer(_ reply: ClientReply, tag: UInt64) { gateway.answer(reply, tag: tag) }
-  func tell(_ news: WatchNews) { gateway.tell(news) }
   func stopped() { ended.succeed(.stopped) }
   func failed(_ fault: ReplicaFault) {
     switch fault {
@@ -247,6 +247,7 @@ extension Node: PeerHubDelegate {
   func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: LinkFailure) {
     switch failure {
     case .refused(.unknownMember(configuration.id)):
+      replica.offer(.rejected(by: peer))
       log.error(
         """
         node \(peer.number) says that this node is no member of the cluster: it was removed, and \

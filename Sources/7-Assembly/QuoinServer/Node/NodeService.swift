@@ -203,7 +203,7 @@ final class NodeService: Sendable {
   /// Reads the snapshot and the log; nil if the directory is empty.
   private func recover() throws -> RecoveredDisk? {
     // The directory is locked, so every earlier node on it has ended.
-    let began = ReplicaLoop<PosixFileSystem, PeerHub>.now()
+    let began = BootClock.now()
     var random = SystemRandomNumberGenerator()
     var state: Result<Store, SnapshotFault>?
     let opening = try WriteAheadLog.open(

@@ -57,7 +57,7 @@ final class Relocation {
   }
 
   private func settle() {
-    guard let core = gateway.replica?.replica.core, let membership = core.membership,
+    guard let core = gateway.replica?.replica.state.core, let membership = core.membership,
       let index = core.configurations.effectiveIndex, index <= core.commit
     else { return }
     first = first ?? index
@@ -67,7 +67,7 @@ final class Relocation {
     if !pending.isEmpty, core.isLeader {
       let call = ClientCall(
         .changeMembership(.move(pending)), timeoutMilliseconds: 1000, caller: .cluster)
-      return gateway.submit(call, from: Nobody(), tag: 0)
+      return gateway.port.submit(call, from: Nobody(), tag: 0)
     }
     guard pending.isEmpty || index != first else { return }
     stop()

@@ -1,15 +1,10 @@
 import ChildProcesses
-import Determinism
 import Glibc
 import NetworkTypes
 
 /// The guard, when it is this process that starts it: beside its own program, in a session of its
 /// own, so that it outlives kvnode and lets go for it.
 enum GuardProcess {
-  /// How long a guard may take until it listens.
-  private static let patience = 200
-  private static let glance = TimeSpan.milliseconds(10)
-
   /// Starts a guard for `user`, unless one listens there already.
   ///
   /// - Parameter networks: where it may put service addresses.
@@ -31,12 +26,12 @@ enum GuardProcess {
     } catch {
       throw .unusable("vip.guard", reason: error.description)
     }
-    for _ in 0..<patience {
+    for _ in 0..<200 {
       if GuardLink.answers(at: socket) { return }
       guard process.exitStatus() == nil else {
         throw .unusable("vip.guard", reason: "\(program) has ended; its last words say why")
       }
-      Pause.sleep(glance)
+      usleep(10_000)
     }
     throw .unusable("vip.guard", reason: "\(program) was started and does not listen at \(socket)")
   }

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 import NetworkTypes
+import NodeRuntime
 import VirtualIP
 
 /// Checks this node's own instance of a service, again and again. On the node's event loop.
@@ -64,9 +65,7 @@ final class HealthChecker {
 
   private func later(_ span: TimeSpan, _ body: @escaping (HealthChecker) -> Void) {
     next?.cancel()
-    next = loop.assumeIsolated().scheduleTask(
-      in: .nanoseconds(Int64(clamping: span.nanoseconds))
-    ) { [weak self] in if let self { body(self) } }
+    next = loop.schedule(after: span) { [weak self] in if let self { body(self) } }
   }
 
   private func cleanUp() {
@@ -163,21 +162,11 @@ final class HealthChecker {
       return ended(run, "this host has no addresses.programs, where \(name) would be")
     }
     do throws(SpawnError) {
-      program = try Hook("\(programs)/\(name)", [])
-      glance(run)
+      program = try Hook(["\(programs)/\(name)"], until: .distantFuture, on: loop) {
+        [weak self, run] in self?.ended(run, $0 == .succeeded ? nil : "the program failed")
+      }
     } catch {
       ended(run, error.description)
-    }
-  }
-
-  private func glance(_ run: Int) {
-    guard run == self.run, let program else { return }
-    if let isDone = program.outcome() {
-      self.program = nil
-      return ended(run, isDone ? nil : "the program failed")
-    }
-    _ = loop.assumeIsolated().scheduleTask(in: .milliseconds(5)) { [weak self] in
-      self?.glance(run)
     }
   }
 }

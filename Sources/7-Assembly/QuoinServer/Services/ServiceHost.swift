@@ -45,12 +45,9 @@ final class ServiceHost: ServicePort {
         hosted.define(service)
         continue
       }
-      let hosted = HostedAddress(service, setting) { [weak self] event in
-        self?.offer(.service(service.address, event))
-      }
-      hosted.tellSlack = { [weak self] in self?.offer(.serviceSlack($0)) }
+      let hosted = HostedAddress(service, setting, offer: offer)
       hosted.ended = { [weak self] in self?.addresses[service.address] = nil }
-      hosted.heirs = heirs
+      hosted.host.heirs = heirs
       addresses[service.address] = hosted
       hosted.start()
     }
@@ -61,10 +58,7 @@ final class ServiceHost: ServicePort {
   /// The connections on which a guard could speak for this node are these now.
   func heirsChanged(_ heirs: Heirs) {
     self.heirs = heirs
-    for hosted in addresses.values {
-      hosted.heirs = heirs
-      hosted.leaveWill()
-    }
+    for hosted in addresses.values { hosted.host.heirs = heirs }
   }
 
   /// Hangs up: the guard lets go of everything.
