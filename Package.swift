@@ -14,17 +14,19 @@ enum Floor: Int {
   }
 }
 
-// The scripts test the optimised modules that they ship. On the command line this flag would apply
-// to the dependencies too: docs/decisions/0008-one-build.md.
+// The scripts test the optimised modules that they ship, and accept no warning. On the command line
+// these flags would apply to the dependencies too: docs/decisions/0008-one-build.md. A package that
+// depends on this one gets neither.
 let testable: [SwiftSetting] =
-  Context.environment["QUOIN_TESTABLE"] == nil ? [] : [.unsafeFlags(["-enable-testing"])]
+  Context.environment["QUOIN_TESTABLE"] == nil
+  ? [] : [.unsafeFlags(["-enable-testing"]), .treatAllWarnings(as: .error)]
 
-let settings: [SwiftSetting] =
-  testable + [
-    .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("InternalImportsByDefault"),
-    .enableUpcomingFeature("MemberImportVisibility"), .treatAllWarnings(as: .error),
-  ]
+let language: [SwiftSetting] = [
+  .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
+  .enableUpcomingFeature("InternalImportsByDefault"),
+  .enableUpcomingFeature("MemberImportVisibility"),
+]
+let settings = testable + language
 
 // Programs carry Swift's runtime with them when the scripts build them, and nothing but their
 // linking differs: docs/decisions/0008-one-build.md. The libraries are those that Foundation's
@@ -225,7 +227,8 @@ let package = Package(
         "PeerProtocol", "NetworkTypes", "VirtualIP",
       ]),
     module(
-      "Backups", on: .replica, uses: vocabulary + ["EntryFormat", "WriteAheadLog", "KeyValueStore"]),
+      "Backups", on: .replica,
+      uses: vocabulary + ["EntryFormat", "WriteAheadLog", "KeyValueStore"]),
     // 5 World
     module("PosixStorage", on: .world, uses: vocabulary + ["WriteAheadLog"], outside: system),
     module(
@@ -296,6 +299,17 @@ let package = Package(
       "DataTransfer", on: .assembly,
       uses: vocabulary + ["AdminSupport", "ClientProtocol", "JSONText", "KeyValueClient"],
       outside: system),
+    module(
+      "Benchmark", on: .assembly, uses: vocabulary + ["AdminSupport", "KeyValueClient"],
+      outside: nio + ["CProcess"]),
+    module(
+      "CommandSupervision", on: .assembly,
+      uses: vocabulary + ["AdminSupport", "ChildProcesses", "ClientProtocol", "KeyValueClient"],
+      outside: nio + system),
+    module(
+      "AddressGuard", on: .assembly,
+      uses: vocabulary + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "LineOutput"],
+      outside: ["CProcess"]),
     // 8 Programs
     module(
       "kvnode", on: .programs,
@@ -305,13 +319,13 @@ let package = Package(
       "kvctl", on: .programs,
       uses: vocabulary + [
         "AdminSupport", "Backups", "Certificates", "ChildProcesses", "ClientProtocol",
-        "ClusterAdmin", "ClusterBootstrap", "DataTransfer", "JSONText", "KeyValueClient",
+        "Benchmark", "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer",
+        "JSONText", "KeyValueClient",
         "KeyValueStore", "LineOutput", "LinuxNetwork", "NetworkTypes", "NodeConfig", "PosixStorage",
         "WriteAheadLog",
       ], outside: arguments + nio + system + ["CProcess"], program: true),
     module(
-      "vipguard", on: .programs,
-      uses: vocabulary + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "LineOutput"],
+      "vipguard", on: .programs, uses: ["AddressGuard", "NetworkTypes"],
       outside: ["CProcess"], program: true),
     // Beside the house: the harness for fault injection. Nothing in Sources imports it.
     harness("Histories", uses: ["JSONText"]),
@@ -329,8 +343,8 @@ let package = Package(
       "LiveCluster",
       uses: vocabulary + [
         "ClientProtocol", "EntryFormat", "JSONText", "WriteAheadLog", "PosixStorage",
-        "KeyValueClient", "Faults", "Histories", "Properties",
-      ], outside: [.product(name: "NIOPosix", package: "swift-nio")]),
+        "Certificates", "KeyValueClient", "Faults", "Histories", "Properties",
+      ], outside: nio + tls),
     harness("Mutants", uses: []),
     .executableTarget(
       name: "MutantHost", dependencies: ["Faults", "SimulatedWorld", "SmallWorlds"],
@@ -347,7 +361,7 @@ let package = Package(
       name: "RequestCost",
       dependencies: (vocabulary + [
         "ClientProtocol", "KeyValueStore", "WriteAheadLog", "PeerProtocol", "RaftCore", "Replica",
-        "HTTPAPI",
+        "HTTPAPI", "ClientServices", "LoopEnvironment",
       ]).map { .target(name: $0) } + nio + embedded + arguments + system,
       path: "Tests/RequestCost", exclude: ["baseline.txt"], swiftSettings: settings),
     // Tests
@@ -374,7 +388,9 @@ let package = Package(
     tests("LinuxNetworkTests", of: ["Determinism", "NetworkTypes", "LinuxNetwork"]),
     tests(
       "vipguardTests",
-      of: vocabulary + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "vipguard"],
+      of: vocabulary + [
+        "NetworkTypes", "GuardProtocol", "LinuxNetwork", "AddressGuard", "vipguard",
+      ],
       outside: ["CProcess"]),
     tests(
       "ReplicaTests",
@@ -423,19 +439,20 @@ let package = Package(
       of: vocabulary + [
         "ClientProtocol", "EntryFormat", "WriteAheadLog", "KeyValueStore", "NetworkTypes",
         "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses", "Certificates",
-        "JSONText", "ClusterAdmin", "ClusterBootstrap", "DataTransfer", "NodeConfig",
+        "JSONText", "ClusterAdmin", "ClusterBootstrap", "DataTransfer", "NodeConfig", "Benchmark",
+        "CommandSupervision", "AdminSupport",
       ], outside: arguments),
     tests(
       "NodeRuntimeTests",
       of: vocabulary + [
         "ClientProtocol", "KeyValueStore", "RaftCore", "WriteAheadLog", "Replica", "PosixStorage",
-        "NodeRuntime", "Backups",
-      ], outside: concurrency + log),
+        "NodeRuntime", "Backups", "VirtualIP",
+      ], outside: concurrency + log + embedded),
     tests(
       "QuoinServerTests",
       of: vocabulary + [
         "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
-        "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig",
+        "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig", "NodeRuntime",
       ],
       outside: nio + log),
     tests(

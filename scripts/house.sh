@@ -7,8 +7,8 @@ root=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd)
 # Debian packages beyond a Swift toolchain: git fetches the Swift packages, liblz4 compresses,
 # jemalloc is kvnode's heap.
 packages=(git liblz4-dev libjemalloc-dev)
-# What only tests with real networks and bent clocks use; they skip, and say so, without it.
-lab_packages=(iproute2 nftables libfaketime)
+# What only tests with real networks, bent clocks and etcdctl use; they skip, and say so, without it.
+lab_packages=(iproute2 nftables libfaketime etcd-client)
 # What counts instructions; without it they are not judged.
 count_packages=(valgrind binutils)
 

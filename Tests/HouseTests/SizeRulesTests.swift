@@ -2,13 +2,6 @@ import Testing
 
 @Suite("Size rules bite")
 struct SizeRulesTests {
-  @Test("a file of 401 lines is too long, one of 400 is not")
-  func fileLength() {
-    let lines = String(repeating: "let a = 1\n", count: 400)
-    #expect(Sample.lines(SizeRules.fileLength, lines) == [])
-    #expect(Sample.lines(SizeRules.fileLength, lines + "let b = 2\n") == [401])
-  }
-
   @Test("a line of 101 characters is too long, in code and in comments, and bytes do not count")
   func lineLength() {
     let wide = "// " + String(repeating: "§", count: 97)

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import Benchmark
 @testable import kvctl
 
 @Suite("What a benchmark says of pauses")

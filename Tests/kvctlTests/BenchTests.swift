@@ -5,13 +5,16 @@ import ServedStore
 import TestTraits
 import Testing
 
+@testable import Benchmark
 @testable import kvctl
 
 private func plan(_ store: ServedStore, _ work: BenchPlan.Work, requests: Int) -> BenchPlan {
-  BenchPlan(
-    work: work, length: .requests(requests), rate: nil, connections: 8, keys: 300,
-    prefix: Array("b/".utf8)[...], valueSize: 10,
-    endpoints: [Endpoint(host: "127.0.0.1", port: store.port)], timeout: .seconds(30))
+  var plan = BenchPlan(
+    endpoints: [Endpoint(host: "127.0.0.1", port: store.port)], timeout: .seconds(30),
+    encryption: Encryption(ClientEncryption()), monitor: SilentMonitor())
+  (plan.work, plan.length, plan.connections) = (work, .requests(requests), 8)
+  (plan.keys, plan.prefix, plan.valueSize) = (300, Array("b/".utf8)[...], 10)
+  return plan
 }
 
 @Suite("kvctl bench", .serialized, .realTime)

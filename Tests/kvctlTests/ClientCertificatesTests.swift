@@ -3,6 +3,7 @@ import Foundation
 import KeyValueClient
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("kvctl's certificates")

@@ -2,6 +2,7 @@ import BinaryCodec
 import Determinism
 import Testing
 
+@testable import AdminSupport
 @testable import kvctl
 
 private func parse(_ text: String) -> Bytes? { try? EscapedText.parse(Array(text.utf8)[...]) }

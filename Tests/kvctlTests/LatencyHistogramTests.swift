@@ -1,6 +1,7 @@
 import Determinism
 import Testing
 
+@testable import Benchmark
 @testable import kvctl
 
 @Suite("Latency histogram")

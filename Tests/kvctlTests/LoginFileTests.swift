@@ -1,6 +1,7 @@
 import KeyValueClient
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("The token that kvctl login keeps")

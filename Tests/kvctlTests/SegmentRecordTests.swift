@@ -2,6 +2,7 @@ import Determinism
 import NetworkTypes
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 @Suite("What an observer of a segment concludes")

@@ -3,6 +3,7 @@ import KeyValueClient
 import RaftTypes
 import Testing
 
+@testable import ClusterAdmin
 @testable import kvctl
 
 private func node(

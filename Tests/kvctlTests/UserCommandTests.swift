@@ -3,6 +3,7 @@ import Glibc
 import TestTraits
 import Testing
 
+@testable import CommandSupervision
 @testable import kvctl
 
 @Suite("Commands that users give behind --", .serialized, .realTime)

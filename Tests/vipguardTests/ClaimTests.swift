@@ -4,7 +4,7 @@ import NetworkTypes
 import RaftTypes
 import Testing
 
-@testable import vipguard
+@testable import AddressGuard
 
 @Suite("A claim")
 struct ClaimTests {

@@ -2,7 +2,7 @@ import Determinism
 import GuardProtocol
 import NetworkTypes
 
-@testable import vipguard
+@testable import AddressGuard
 
 /// A kernel in memory with a clock that tests turn: gates that shut by themselves, addresses that
 /// expire, and a list of what was done.

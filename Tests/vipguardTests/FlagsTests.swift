@@ -1,6 +1,7 @@
 import NetworkTypes
 import Testing
 
+@testable import AddressGuard
 @testable import vipguard
 
 @Suite("The command line of vipguard")

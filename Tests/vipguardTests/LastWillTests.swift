@@ -4,7 +4,7 @@ import GuardProtocol
 import RaftTypes
 import Testing
 
-@testable import vipguard
+@testable import AddressGuard
 
 @Suite("A node's last will")
 struct LastWillTests {

@@ -4,7 +4,7 @@ import NetworkTypes
 import RaftTypes
 import Testing
 
-@testable import vipguard
+@testable import AddressGuard
 
 /// What the tests of the guard speak of.
 enum Sample {

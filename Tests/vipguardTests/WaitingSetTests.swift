@@ -1,7 +1,7 @@
 import Glibc
 import Testing
 
-@testable import vipguard
+@testable import AddressGuard
 
 @Suite("What the guard waits for")
 struct WaitingSetTests {

@@ -1,3 +1,4 @@
+import AddressGuard
 import Glibc
 import NetworkTypes
 

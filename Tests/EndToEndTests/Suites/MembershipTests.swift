@@ -85,6 +85,7 @@ extension EndToEnd {
           try await writers.progress(by: 50)
           let removed = try await cluster.ctl("member", "remove", "\(leader)")
           #expect(removed.code == 0, "\(removed.errors)")
+          #expect(removed.errors.contains("stop node \(leader) and wipe its data directory"))
           try await writers.progress(by: 50)
         }
         try await notes.hold(on: cluster, prefix: "r")
@@ -114,6 +115,24 @@ extension EndToEnd {
         }
         try await cluster.client.put("after", "x")
         try await cluster.converges([1, 3, 4])
+      }
+    }
+
+    @Test("a member can be removed through its own endpoint, and then fails its readiness check")
+    func removeOnlyEndpoint() async throws {
+      try await Cluster.use { cluster in
+        let leader = try await cluster.leader()
+        let gone = try #require(cluster.ids.first { $0 != leader })
+        let endpoint = cluster.endpoint(gone)
+        let removed = try await cluster.kvctl([
+          "member", "remove", "\(gone)", "--patience", "20s", "--endpoints", "\(endpoint)",
+        ])
+        #expect(removed.code == 0, "\(removed.errors)")
+        _ = try await eventually("the node says that it is no member") {
+          let connection = try RawConnection(endpoint)
+          try connection.send("GET /readyz?verbose HTTP/1.1\r\nHost: localhost\r\n\r\n")
+          return try connection.readText { $0.contains("disk") }.contains("no member") ? true : nil
+        }
       }
     }
 

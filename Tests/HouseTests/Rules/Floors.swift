@@ -13,6 +13,13 @@ enum Floors {
 }
 
 extension SourceFile {
+  /// Whether a test is of code that uses files, sockets or clocks, or reads files itself.
+  var needsOperatingSystem: Bool {
+    highestFloorImported >= Room.firstFloorWithAWorld
+      || ["Tests/HouseTests/", "Tests/ConformanceTests/", "Jepsen-style/Tests/MutantsTests/"]
+        .contains(where: path.hasPrefix)
+  }
+
   /// The highest floor a test reaches; -1 when it reaches none.
   var highestFloorImported: Int {
     imports.compactMap { Floors.floor(of: $0.module) }.max() ?? -1

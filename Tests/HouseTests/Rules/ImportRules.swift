@@ -22,9 +22,7 @@ enum ImportRules {
 
   /// Tests of the lower floors do without Foundation too: what they need, the code may need.
   static let foundation = Rule(name: "no Foundation in tests below floor 5") { file in
-    let isHouseTest = file.path.hasPrefix("Tests/HouseTests/")
-    guard file.isTest, !isHouseTest, file.highestFloorImported < Room.firstFloorWithAWorld
-    else { return [] }
+    guard file.isTest, !file.needsOperatingSystem else { return [] }
     return file.imports.filter { $0.module.hasPrefix("Foundation") }
       .map { .init(line: $0.line, note: "build the value by hand, or move the test up") }
   }

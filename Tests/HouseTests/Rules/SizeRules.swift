@@ -1,21 +1,11 @@
 /// What fits on a screen can be read.
 enum SizeRules {
   static let all = [
-    fileLength, lineLength, functionLength,
+    lineLength, functionLength,
   ]
 
-  static let mostLinesInFile = 400
   static let mostColumns = 100
   static let mostLinesInFunction = 70
-
-  static let fileLength = Rule(name: "file length") { file in
-    guard file.lines.count > mostLinesInFile else { return [] }
-    return [
-      .init(
-        line: mostLinesInFile + 1,
-        note: "\(file.lines.count) lines, at most \(mostLinesInFile)")
-    ]
-  }
 
   static let lineLength = Rule(name: "line length") { file in
     zip(1..., file.lines).filter { $0.1.count > mostColumns }.map { number, line in

@@ -50,7 +50,7 @@ enum WordRules {
 
   /// Tests wait for conditions, never for time; those of real processes and sockets may have to.
   static let waiting = Rule(name: "no sleep in tests") { file in
-    guard file.isTest, file.highestFloorImported < Room.firstFloorWithAWorld else { return [] }
+    guard file.isTest, !file.needsOperatingSystem else { return [] }
     return file.swiftTokens.filter { ["sleep", "usleep", "nanosleep"].contains($0.text) }
       .map { .init(line: $0.line, note: "step the clock that the code under test was given") }
   }

@@ -7,7 +7,7 @@ import RaftTypes
 import TestTraits
 import Testing
 
-@testable import vipguard
+@testable import AddressGuard
 
 /// The guard over the real kernel, seen from the other end of the cable. What a body finds out is
 /// returned and expected outside: its thread belongs to no test.

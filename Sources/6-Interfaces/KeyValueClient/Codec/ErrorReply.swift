@@ -2,6 +2,11 @@ internal import ClientProtocol
 internal import JSONText
 internal import RaftTypes
 
+extension HTTPReply {
+  /// The message of the error document in its body, if there is one.
+  package var errorMessage: String? { ErrorReply.read(body)?.message }
+}
+
 /// The API's error document: `{"error":{"code","message","outcome","retryable","leader":{…}}}`.
 enum ErrorReply {
   /// Nil when `body` is no such document.

@@ -28,13 +28,13 @@ package struct Admission {
 
   /// Requests the node's ID and disk from the node itself.
   package func identify(
-    within timeout: Duration, connect: ClientFactory
+    within timeout: Duration
   ) async throws(CommandFailure) -> NodeAnswer {
     guard let endpoint = Endpoint(client), Endpoint(peer) != nil else {
       throw CommandFailure("--peer and --client must be host:port", status: .usage)
     }
     do throws(ClientError) {
-      return try await connect(endpoint, timeout).node()
+      return try await Dialing.client(endpoint, within: timeout).node()
     } catch {
       throw CommandFailure(
         "no node answers at \(endpoint): start kvnode there first, on an empty directory, with "

@@ -80,9 +80,9 @@ package struct MachineSetup {
   }
 
   /// Waits until the node responds.
-  package func waitForResponse(connect: ClientFactory) async throws(CommandFailure) {
+  package func waitForResponse() async throws(CommandFailure) {
     let endpoint = Endpoint(self.client)
-    let client = connect(endpoint, .seconds(1))
+    let client = Dialing.client(endpoint, within: .seconds(1))
     defer { client.close() }
     let end = ContinuousClock.now + ClusterStart.timeout
     while (try? await client.node()) == nil {

@@ -8,19 +8,19 @@ package import NodeConfig
 /// receive its writes.
 package enum AddressCheck {
   /// Throws if an address of a cluster that is about to be created is in use.
-  package static func beforeCreation(_ files: [NodeFile], connect: ClientFactory)
+  package static func beforeCreation(_ files: [NodeFile])
     async throws(CommandFailure)
   {
     let addresses = files.flatMap { [$0.client, $0.peer] } + virtualAddress(of: files)
     try await checkAreFree(
       addresses,
       "stop it, or give the new cluster other addresses (--client-base, --peer-base, "
-        + "--vip); nothing was created", connect)
+        + "--vip); nothing was created")
   }
 
   /// Throws when somebody listens at the address of a node that does not run; its members would
   /// take that one for it.
-  static func beforeStart(_ cluster: LocalCluster, connect: ClientFactory)
+  static func beforeStart(_ cluster: LocalCluster)
     async throws(CommandFailure)
   {
     var idle: [NodeFile] = []
@@ -29,8 +29,7 @@ package enum AddressCheck {
     let addresses =
       idle.flatMap { [$0.client, $0.peer] } + (isStopped ? virtualAddress(of: idle) : [])
     try await checkAreFree(
-      addresses, "stop it first: \(cluster.directory) belongs at that address; nothing was started",
-      connect)
+      addresses, "stop it first: \(cluster.directory) belongs at that address; nothing was started")
   }
 
   private static func virtualAddress(of files: [NodeFile]) -> [HostPort] {
@@ -38,10 +37,10 @@ package enum AddressCheck {
   }
 
   private static func checkAreFree(
-    _ addresses: [HostPort], _ advice: String, _ connect: ClientFactory
+    _ addresses: [HostPort], _ advice: String
   ) async throws(CommandFailure) {
     for address in addresses {
-      guard let owner = await PortOwner.obstacle(at: Endpoint(address), connect: connect) else {
+      guard let owner = await PortOwner.obstacle(at: Endpoint(address)) else {
         continue
       }
       throw CommandFailure("\(address) is taken by \(owner): \(advice)")

@@ -19,25 +19,23 @@ package struct ClusterStart {
 
   private let cluster: LocalCluster
   private let kvnode: String
-  private let connect: ClientFactory
   private let monitor: any ProgressMonitor
   /// The processes that were started here.
   package private(set) var children: [(node: LocalCluster.Node, process: ChildProcess)] = []
 
   /// - Parameter kvnode: the path of the binary.
   package init(
-    _ cluster: LocalCluster, kvnode: String, connect: ClientFactory,
+    _ cluster: LocalCluster, kvnode: String,
     monitor: any ProgressMonitor
   ) {
     self.cluster = cluster
     self.kvnode = kvnode
-    self.connect = connect
     self.monitor = monitor
   }
 
   /// Starts those of `nodes` that are not running.
   package mutating func launch(_ nodes: [LocalCluster.Node]) async throws(CommandFailure) {
-    try await AddressCheck.beforeStart(cluster, connect: connect)
+    try await AddressCheck.beforeStart(cluster)
     for node in nodes where try node.process() == nil {
       // --kvnode is a path, not a name to look up.
       let program = kvnode.contains("/") ? kvnode : "./" + kvnode
@@ -98,7 +96,7 @@ package struct ClusterStart {
   private func wait(
     for goal: String, at endpoint: Endpoint, _ isReached: (KeyValueClient) async -> Bool
   ) async throws(CommandFailure) {
-    let client = connect(endpoint, .seconds(2))
+    let client = Dialing.client(endpoint, within: .seconds(2))
     let end = ContinuousClock.now + Self.timeout
     var foreign: NodeAnswer?
     while true {

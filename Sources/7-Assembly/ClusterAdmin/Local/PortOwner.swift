@@ -18,7 +18,7 @@ package struct PortOwner: Equatable {
   /// Nil when `endpoint` is free, or cannot be listened on for another reason, which kvnode tells.
   ///
   /// - Returns: who listens there, in words.
-  static func obstacle(at endpoint: Endpoint, connect: ClientFactory) async -> String? {
+  static func obstacle(at endpoint: Endpoint) async -> String? {
     guard
       let place = try? SocketAddress.makeAddressResolvingHost(
         endpoint.host, port: Int(endpoint.port)), isTaken(place)
@@ -28,7 +28,7 @@ package struct PortOwner: Equatable {
     }
     if let owner = PortOwner(of: sockets.map(\.inode)) { return owner.description }
     // In another container, or another user's.
-    let client = connect(endpoint, .milliseconds(500))
+    let client = Dialing.client(endpoint, within: .milliseconds(500))
     guard let node = try? await client.node() else { return "another program" }
     let cluster = node.cluster.map { "cluster \($0)" } ?? "no cluster yet"
     return "node \(node.id) of \(cluster), which knows itself as process \(node.pid)"

@@ -14,18 +14,16 @@ package struct EtcdImport: Sendable {
   private var skipped = 0
   /// Everything up to this revision of etcd's is here.
   private(set) var revision: UInt64 = 0
-  private let escaping: ByteEscaping
   private let monitor: any ProgressMonitor
 
   /// Checks that the etcd responds, and raises the cluster's revision far above etcd's.
   package init(
     from endpoint: Endpoint, encryption: ClientEncryption, to client: KeyValueClient,
-    escaping: ByteEscaping, monitor: any ProgressMonitor
+    monitor: any ProgressMonitor
   ) async throws {
     source = EtcdSource(endpoint, deadline: .seconds(5), encryption: encryption)
     leases = CopiedLeases(source, client)
     self.client = client
-    self.escaping = escaping
     self.monitor = monitor
     let newest: UInt64
     do throws(ClientError) {
@@ -191,10 +189,10 @@ package struct EtcdImport: Sendable {
     case .delete(let key):
       let write = WriteBatch.Write(key: key, value: nil)
       // A key that is too long was never copied.
-      return write.rejection(escaping) == nil ? write : nil
+      return write.rejection() == nil ? write : nil
     case .put(let item):
       var write = WriteBatch.Write(key: item.key, value: item.value)
-      if let rejection = write.rejection(escaping) {
+      if let rejection = write.rejection() {
         monitor.warn("skipped \(rejection)")
         skipped += 1
         return nil

@@ -14,16 +14,14 @@ package struct Reversion {
   /// Keys beyond `SizeLimits`, which release 0.2.0 let etcd's lock and election calls create.
   private var skipped = 0
   private var batch = WriteBatch()
-  private let escaping: ByteEscaping
   private let monitor: any ProgressMonitor
 
   /// - Parameter isDryRun: writes nothing, and passes the changes to `preview` instead.
   package init(
-    _ client: KeyValueClient, isDryRun: Bool, escaping: ByteEscaping, monitor: any ProgressMonitor
+    _ client: KeyValueClient, isDryRun: Bool, monitor: any ProgressMonitor
   ) {
     self.client = client
     self.isDryRun = isDryRun
-    self.escaping = escaping
     self.monitor = monitor
   }
 
@@ -69,7 +67,7 @@ package struct Reversion {
   ) async throws {
     let next = WriteBatch.Write(
       key: key, value: was?.value, expected: item?.modRevision ?? Revision(0))
-    if let rejection = next.rejection(escaping) {
+    if let rejection = next.rejection() {
       skipped += 1
       return monitor.warn("skipped \(rejection)")
     }

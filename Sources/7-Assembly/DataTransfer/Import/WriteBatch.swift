@@ -1,3 +1,4 @@
+internal import AdminSupport
 internal import BinaryCodec
 internal import ClientProtocol
 
@@ -17,12 +18,12 @@ struct WriteBatch {
     fileprivate var bytes: Int { operations * key.count + (value?.count ?? 0) }
 
     /// Why no cluster accepts it, with the key; nil: it is within `SizeLimits`.
-    func rejection(_ escaping: ByteEscaping) -> String? {
+    func rejection() -> String? {
       do throws(ClientError) {
         try SizeLimits.check(key: key, value: value ?? [])
         return nil
       } catch {
-        let name = escaping.string(key.prefix(Limits.shownKeyBytes))
+        let name = EscapedText.string(key.prefix(Limits.shownKeyBytes))
         return "'\(name)\(key.count > Limits.shownKeyBytes ? "…" : "")': \(error.message)"
       }
     }

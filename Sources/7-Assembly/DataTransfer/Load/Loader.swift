@@ -69,7 +69,7 @@ package struct Loader: ~Copyable {
 
   /// What stopped it before the end of the input, if not the user.
   private mutating func sendAll() async -> CommandFailure? {
-    let (client, escaping) = (client, source.escaping)
+    let client = client
     var problem: CommandFailure?
     await withTaskGroup(of: (LoadRecord, ClientError?).self) { group in
       var next = read(&problem)
@@ -84,7 +84,7 @@ package struct Loader: ~Copyable {
         guard let (record, error) = await group.next() else { break }
         if let error {
           ledger.fail(record, isUnknown: error.outcome == .unknown)
-          problem = problem ?? Self.failure(record, error, escaping)
+          problem = problem ?? Self.failure(record, error)
         } else {
           ledger.acknowledge(record)
           bytes += UInt64(record.bytes)
@@ -114,11 +114,11 @@ package struct Loader: ~Copyable {
     }
   }
 
-  private static func failure(_ record: LoadRecord, _ error: ClientError, _ escaping: ByteEscaping)
+  private static func failure(_ record: LoadRecord, _ error: ClientError)
     -> CommandFailure
   {
     CommandFailure(
-      "record \(record.number + 1), \(escaping.string(record.key.prefix(60))): "
+      "record \(record.number + 1), \(EscapedText.string(record.key.prefix(60))): "
         + "\(error.code.rawValue): \(error.message)",
       status: CommandFailure.Status(error))
   }

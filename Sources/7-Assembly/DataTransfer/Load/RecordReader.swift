@@ -25,16 +25,16 @@ struct RecordError: Error, Equatable {
   static let unclosed = RecordError("a cell's closing quotation mark is missing")
 
   /// Shows where the text ceases to be UTF-8, and how that would read if Windows had saved it.
-  static func notUnicode(_ line: Bytes, _ escaping: ByteEscaping) -> RecordError {
+  static func notUnicode(_ line: Bytes) -> RecordError {
     var parser = Unicode.UTF8.ForwardParser()
     var input = line.makeIterator()
     var sound = 0
     while case .valid(let letter) = parser.parseScalar(from: &input) { sound += letter.count }
     let shown = line.dropFirst(max(0, sound - 20)).prefix(40)
     let asWestern = TextDecoder(.western).flatMap { try? $0.decode(Array(shown)) }
-    let reading = asWestern.map { " reads \"\(escaping.string($0[...]))\" there" } ?? ""
+    let reading = asWestern.map { " reads \"\(EscapedText.string($0[...]))\" there" } ?? ""
     return RecordError(
-      "\"\(escaping.string(shown))\" is not UTF-8: mend the line, or say how the file was "
+      "\"\(EscapedText.string(shown))\" is not UTF-8: mend the line, or say how the file was "
         + "saved; --encoding \(TextEncoding.western.name)\(reading), "
         + "--encoding bytes takes all as it is")
   }

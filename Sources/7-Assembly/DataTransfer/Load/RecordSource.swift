@@ -18,16 +18,14 @@ package struct RecordSource: ~Copyable {
   /// Nil before the first line.
   private var reader: (any RecordReader)?
   private var records = 0
-  let escaping: ByteEscaping
   private let monitor: any ProgressMonitor
   /// What a person should know of how the input was understood.
   package private(set) var note: String?
 
   package init(
-    _ input: consuming TextInput, _ options: RecordOptions, escaping: ByteEscaping,
+    _ input: consuming TextInput, _ options: RecordOptions,
     monitor: any ProgressMonitor
   ) {
-    self.escaping = escaping
     self.monitor = monitor
     let named = RecordFormat(fileName: input.name)
     lines = LineReader(input)
@@ -66,7 +64,7 @@ package struct RecordSource: ~Copyable {
     on line: Bytes
   ) throws(RecordError) -> (key: Bytes, value: Bytes)? {
     guard !lines.needsChecking || UTF8Text.isWellFormed(line) else {
-      throw .notUnicode(line, escaping)
+      throw .notUnicode(line)
     }
     let isBlank = line.allSatisfy { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
     guard !isBlank || reader?.openLines != 0 else { return nil }
@@ -95,10 +93,10 @@ package struct RecordSource: ~Copyable {
     switch form {
     case .tsv(let trust):
       return TSVReader(
-        trust, hasHeader: hasHeader == true, mayGoOn: lines.isRepeatable, escaping: escaping)
+        trust, hasHeader: hasHeader == true, mayGoOn: lines.isRepeatable)
     case .table(let declared):
       let found = try findSeparator(declared)
-      return TableReader(found, hasHeader: hasHeader, escaping: escaping)
+      return TableReader(found, hasHeader: hasHeader)
     case .ndjson: return NDJSONReader()
     }
   }

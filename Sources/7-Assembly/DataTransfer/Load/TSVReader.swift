@@ -1,3 +1,4 @@
+internal import AdminSupport
 internal import BinaryCodec
 
 /// On each line the key, a tab, and the value, which is everything behind it; both with the escapes
@@ -22,10 +23,8 @@ struct TSVReader: RecordReader {
   /// Whether a value may have its closing mark on a later line: only asked where everything can be
   /// read a second time, as a table.
   private let mayGoOn: Bool
-  private let escaping: ByteEscaping
 
-  init(_ trust: Trust, hasHeader: Bool = false, mayGoOn: Bool = false, escaping: ByteEscaping) {
-    self.escaping = escaping
+  init(_ trust: Trust, hasHeader: Bool = false, mayGoOn: Bool = false) {
     self.trust = trust
     self.mayGoOn = mayGoOn
     skipsHeader = hasHeader
@@ -40,7 +39,7 @@ struct TSVReader: RecordReader {
     }
     guard let tab = line.firstPlace(of: Self.tab) else {
       throw RecordError(
-        "no tab between key and value in \"\(escaping.string(line.prefix(40)))\""
+        "no tab between key and value in \"\(EscapedText.string(line.prefix(40)))\""
           + Self.advice(line))
     }
     guard trust == .declared || line.firstPlace(of: UInt8(ascii: "\r")) == nil else {
@@ -49,12 +48,12 @@ struct TSVReader: RecordReader {
     }
     if trust == .none, isCells(key: line[..<tab], value: line[(tab + 1)...], end: end) {
       throw RecordError(
-        "the quotation marks of \(escaping.string(line.prefix(60))) may be a spreadsheet's: say "
+        "the quotation marks of \(EscapedText.string(line.prefix(60))) may be a spreadsheet's: say "
           + "--format csv then, or --format tsv if they belong to the text")
     }
     guard tab > line.startIndex else { throw .emptyKey }
-    do throws(ByteEscaping.InvalidEscape) {
-      return (try escaping.parse(line[..<tab]), try escaping.parse(line[(tab + 1)...]))
+    do throws(EscapedText.Fault) {
+      return (try EscapedText.parse(line[..<tab]), try EscapedText.parse(line[(tab + 1)...]))
     } catch {
       throw RecordError(
         "unknown escape at byte \(error.at) of the field: write \\\\ for a backslash, or say "

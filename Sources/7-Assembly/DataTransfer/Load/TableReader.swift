@@ -1,3 +1,4 @@
+internal import AdminSupport
 internal import BinaryCodec
 
 /// A spreadsheet's table, two cells of which are the key and the value.
@@ -15,10 +16,8 @@ struct TableReader: RecordReader {
   private(set) var openLines = 0
   /// Whether a backslash was seen: it stands for itself here, and begins an escape in TSV.
   private(set) var hasBackslash = false
-  private let escaping: ByteEscaping
 
-  init(_ separator: TableSeparator, hasHeader: Bool?, escaping: ByteEscaping) {
-    self.escaping = escaping
+  init(_ separator: TableSeparator, hasHeader: Bool?) {
     self.separator = separator
     self.hasHeader = hasHeader
   }
@@ -66,7 +65,7 @@ struct TableReader: RecordReader {
           + "quotation marks, or name two columns key and value in a first row")
     }
     guard cells.count > max(places.key, places.value) else {
-      let shown = escaping.string(cells.last?.prefix(40) ?? [])
+      let shown = EscapedText.string(cells.last?.prefix(40) ?? [])
       throw RecordError("no \(separator.name) between key and value in \"\(shown)\"")
     }
     guard !cells[places.key].isEmpty else { throw .emptyKey }

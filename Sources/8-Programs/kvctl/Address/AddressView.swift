@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
@@ -29,8 +30,7 @@ struct AddressView {
           guard let endpoint = await cluster.endpoint(of: id, within: timeout) else {
             return Answer(id: id, endpoint: nil, report: nil, document: [])
           }
-          let client = KeyValueClient(
-            ClientConfiguration(toward: [endpoint], deadline: timeout, replyTimeout: timeout))
+          let client = Dialing.client(endpoint, within: timeout)
           defer { client.close() }
           let answer = try? await client.addressDocument()
           return Answer(

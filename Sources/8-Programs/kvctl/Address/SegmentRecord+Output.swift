@@ -1,3 +1,4 @@
+internal import ClusterAdmin
 internal import Determinism
 internal import JSONText
 internal import NetworkTypes

@@ -5,7 +5,7 @@ internal import NodeConfig
 
 extension ClusterStart {
   init(_ cluster: LocalCluster, kvnode: String) {
-    self.init(cluster, kvnode: kvnode, connect: Dialing.client, monitor: TerminalMonitor())
+    self.init(cluster, kvnode: kvnode, monitor: TerminalMonitor())
   }
 
   /// Starts the nodes, and from now on uses TLS if they do.

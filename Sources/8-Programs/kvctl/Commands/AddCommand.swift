@@ -18,10 +18,8 @@ struct AddCommand: AsyncParsableCommand {
 
   func run() async throws {
     let answer = try await connection.client().add(amount, to: key.bytes)
-    var printer = Printer()
-    try printer.line(
+    try Printer.print(
       output.format == .json
         ? #"{"value":\#(answer.value),"revision":\#(answer.revision.number)}"# : "\(answer.value)")
-    try printer.flush()
   }
 }

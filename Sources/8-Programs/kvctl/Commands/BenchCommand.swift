@@ -1,4 +1,6 @@
 internal import ArgumentParser
+internal import Benchmark
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct BenchCommand: AsyncParsableCommand {
@@ -64,10 +66,12 @@ struct BenchCommand: AsyncParsableCommand {
     // Fails early, and with a sentence, when nobody is there.
     _ = try await connection.client().status()
     var plan = BenchPlan(
-      work: kind, length: count.map { .requests($0) } ?? .time(.seconds(seconds ?? 10)),
-      rate: rate, drops: drop, connections: connections, idleConnections: idle, keys: keys,
-      prefix: prefix.bytes,
-      valueSize: valueSize, endpoints: endpoints, timeout: connection.timeout.duration)
+      endpoints: endpoints, timeout: connection.timeout.duration, encryption: Dialing.transport,
+      monitor: TerminalMonitor())
+    plan.length = count.map { .requests($0) } ?? .time(.seconds(seconds ?? 10))
+    (plan.work, plan.rate, plan.drops) = (kind, rate, drop)
+    (plan.connections, plan.idleConnections) = (connections, idle)
+    (plan.keys, plan.prefix, plan.valueSize) = (keys, prefix.bytes, valueSize)
     Interruption.watch()
     if fill {
       var filling = plan
@@ -75,17 +79,16 @@ struct BenchCommand: AsyncParsableCommand {
       let tally = try await Bench.run(filling, threads: threads)
       guard tally.refused + tally.lost == 0 else {
         throw CommandFailure(
-          "\(tally.refused + tally.lost) of \(keys) keys could not be written: see kvctl status")
+          "\(tally.refused + tally.lost) of \(keys) keys could not be written: "
+            + (tally.refusal ?? "see kvctl status"))
       }
     }
     if Interruption.isRequested { plan.length = .requests(0) }
     let report = BenchReport(plan: plan, tally: try await Bench.run(plan, threads: threads))
-    var printer = Printer()
-    switch output.format {
-    case .json: try printer.line(report.document)
-    case .simple, .table: for line in report.lines { try printer.line(line) }
+    try Printer.print(as: output.format, json: report.document, report.lines)
+    if report.tally.puts.count + report.tally.gets.count == 0, let refusal = report.tally.refusal {
+      throw CommandFailure("no request for the keys under --prefix succeeded: \(refusal)")
     }
-    try printer.flush()
   }
 
   private var kind: BenchPlan.Work {

@@ -77,8 +77,6 @@ struct ClusterSecure: AsyncParsableCommand {
   }
 
   private func say(_ lines: [String]) throws {
-    var printer = Printer()
-    for line in lines { try printer.line(line) }
-    try printer.flush()
+    try Printer.print(lines)
   }
 }

@@ -54,7 +54,7 @@ struct ClusterUp: AsyncParsableCommand {
     if fresh {
       _ = try await ClusterShutdown(of: LocalCluster.dataDirectories(directory)).finish()
       // Before the data goes: it is of use yet where the new cluster could not be.
-      try await AddressCheck.beforeCreation(layout.files, connect: Dialing.client)
+      try await AddressCheck.beforeCreation(layout.files)
       try DirectoryRemoval.remove(directory)
     }
     let cluster = try await existingOrNew(directory)
@@ -97,7 +97,7 @@ struct ClusterUp: AsyncParsableCommand {
       directory: directory, nodes: layout.files, authority: secure ? try .made() : nil,
       authentication: secure ? .generatedPassword : .disabled)
     try creation.checkIsFree()
-    try await AddressCheck.beforeCreation(creation.nodes, connect: Dialing.client)
+    try await AddressCheck.beforeCreation(creation.nodes)
     try creation.run()
     return try LocalCluster(directory: directory)
   }
@@ -106,12 +106,10 @@ struct ClusterUp: AsyncParsableCommand {
     try refuseRunning(node)
     try await start.start([node])
     let hasLeader = try await start.waitUntilJoined(node)
-    var printer = Printer()
-    try printer.line(
+    try Printer.print(
       hasLeader
         ? "node \(node.file.id) is back at \(node.file.client)"
         : "node \(node.file.id) runs at \(node.file.client) and finds no leader: start the others")
-    try printer.flush()
   }
 
   private func refuseRunning(_ node: LocalCluster.Node) throws(CommandFailure) {
@@ -127,13 +125,11 @@ struct ClusterUp: AsyncParsableCommand {
     try await start.start([node])
     try await start.waitUntilWaiting(node)
     let file = node.file
-    var printer = Printer()
-    for line in [
+    try Printer.print([
       "node \(file.id) waits on an empty disk at \(file.client)", "",
       "  a member that lost its disk is filled without a word; a new one is taken in by",
       "  kvctl member add \(file.id) --peer \(file.peer) --client \(file.client)", "",
-    ] { try printer.line(line) }
-    try printer.flush()
+    ])
   }
 
   private func greet(_ cluster: LocalCluster, _ hint: [String]) throws(OutputFault) {
@@ -146,16 +142,15 @@ struct ClusterUp: AsyncParsableCommand {
     let user = hint.isEmpty ? "" : " -u root"
     let curl =
       Dialing.isEncrypted ? "curl\(user) --cacert \(authority) https://" : "curl http://"
-    var printer = Printer()
-    for line in [
-      "the cluster serves at \(entry)", "",
-    ] + hint + [
-      "  kvctl put\(option) greeting hello",
-      "  kvctl get\(option) greeting",
-      "  kvctl status\(option)",
-      "  \(curl)\(entry)/v1/kv/greeting",
-      "  kvctl cluster down\(data)", "",
-    ] { try printer.line(line) }
-    try printer.flush()
+    try Printer.print(
+      [
+        "the cluster serves at \(entry)", "",
+      ] + hint + [
+        "  kvctl put\(option) greeting hello",
+        "  kvctl get\(option) greeting",
+        "  kvctl status\(option)",
+        "  \(curl)\(entry)/v1/kv/greeting",
+        "  kvctl cluster down\(data)", "",
+      ])
   }
 }

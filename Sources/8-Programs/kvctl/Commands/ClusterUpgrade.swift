@@ -17,10 +17,8 @@ struct ClusterUpgrade: AsyncParsableCommand {
 
   func run() async throws {
     let level = try await KeyValueClient(connection.configuration()).upgrade()
-    var printer = Printer()
-    try printer.line(
+    try Printer.print(
       output.format == .json
         ? #"{"level":\#(level.number)}"# : "the cluster is on \(level)")
-    try printer.flush()
   }
 }

@@ -35,18 +35,19 @@ struct CompactCommand: AsyncParsableCommand {
     } else {
       oldest = try await Self.compact(client, keeping: keep ?? 1000)
     }
-    var printer = Printer()
-    try printer.line(
+    try Printer.print(
       output.format == .json
         ? #"{"oldest":\#(oldest.number)}"# : "history begins at revision \(oldest.number)")
-    try printer.flush()
   }
 
   /// Returns where history begins then: later than asked for where it was shorter already.
   private static func compact(
     _ client: KeyValueClient, keeping count: UInt64
   ) async throws(ClientError) -> Revision {
-    let newest = try await client.page(RangeQuery(range: .all, content: .countOnly)).readRevision
+    // Unlike a read, this needs no permission for any key.
+    let newest = try await client.transact(
+      Transaction(compare: [], success: [], failure: []), ifUnknown: .sendAgain
+    ).revision
     let wanted = Revision(newest.number > count ? newest.number - count + 1 : 1)
     let present = try await client.node().oldestRevision ?? Revision(1)
     guard wanted > present else { return present }

@@ -17,8 +17,6 @@ struct CompletionCommand: ParsableCommand {
       case .zsh: .zsh
       case .fish: .fish
       }
-    var printer = Printer()
-    try printer.line(Kvctl.completionScript(for: parserShell))
-    try printer.flush()
+    try Printer.print(Kvctl.completionScript(for: parserShell))
   }
 }

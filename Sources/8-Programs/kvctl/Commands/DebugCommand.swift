@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CProcess
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct DebugCommand: AsyncParsableCommand {
@@ -26,8 +27,7 @@ struct DebugCommand: AsyncParsableCommand {
     for line in StatusScreen(status: view.status).lines { try printer.line(line) }
     try section("/v1/cluster", view.document, &printer)
     for endpoint in await view.endpoints(within: timeout) {
-      let client = KeyValueClient(
-        ClientConfiguration(toward: [endpoint], deadline: timeout, replyTimeout: timeout))
+      let client = Dialing.client(endpoint, within: timeout)
       defer { client.close() }
       for path in Self.paths {
         let text: [UInt8]

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import DataTransfer
 internal import KeyValueClient
 
@@ -63,13 +64,11 @@ struct ImportCommand: AsyncParsableCommand {
       authority: try etcdCacert.map(Dialing.text), certificate: try etcdCert.map(Dialing.text),
       key: try etcdKey.map(Dialing.text))
     let work = try await EtcdImport(
-      from: source, encryption: encryption, to: client, escaping: .standard,
+      from: source, encryption: encryption, to: client,
       monitor: TerminalMonitor())
     Interruption.watch()
     try await work.run(following: follow) { line in
-      var printer = Printer()
-      try printer.line(line)
-      try printer.flush()
+      try Printer.print(line)
     }
   }
 }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -53,10 +54,8 @@ struct LeaderCommand: AsyncParsableCommand {
       configuration.replyTimeout = configuration.deadline
       let successor = try await KeyValueClient(configuration)
         .transferLeadership(to: to.map { NodeID($0) })
-      var printer = Printer()
-      try printer.line(
+      try Printer.print(
         output.format == .json ? #"{"leader":\#(successor.number)}"# : "leader is now \(successor)")
-      try printer.flush()
     }
   }
 }

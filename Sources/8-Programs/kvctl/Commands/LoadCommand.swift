@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import DataTransfer
 internal import JSONText
 internal import KeyValueClient

@@ -38,8 +38,7 @@ struct LockCommand: AsyncParsableCommand {
     let request = LockRequest(
       timeToLive: holding.ttl.duration, wait: holding.patience, slots: slots)
     let lock = try await connection.client().lock(name.bytes, request)
-    try await HeldCommand(lock: lock, words: command, gracePeriod: stop.killAfter.duration)
-      .run()
+    try await stop.run(command, holding: lock)
   }
 }
 
@@ -70,8 +69,7 @@ struct ElectCommand: AsyncParsableCommand {
     let request = LockRequest(timeToLive: holding.ttl.duration, wait: holding.patience)
     let leadership = try await connection.client().campaign(
       name.bytes, value: value, request)
-    try await HeldCommand(lock: leadership, words: command, gracePeriod: stop.killAfter.duration)
-      .run()
+    try await stop.run(command, holding: leadership)
   }
 }
 

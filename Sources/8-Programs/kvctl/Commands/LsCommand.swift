@@ -48,9 +48,7 @@ struct LsCommand: AsyncParsableCommand {
   }
 
   private func printCount(_ count: UInt64) throws(OutputFault) {
-    var printer = Printer()
-    try printer.line(output.format == .json ? #"{"count":\#(count)}"# : "\(count)")
-    try printer.flush()
+    try Printer.print(output.format == .json ? #"{"count":\#(count)}"# : "\(count)")
   }
 
   private func printLines(_ items: RangeSequence) async throws {
@@ -78,8 +76,6 @@ struct LsCommand: AsyncParsableCommand {
   private func printTable(_ items: RangeSequence) async throws {
     var table = Table.ofKeys(withValues: values)
     for try await item in items { table.add(item, withValue: values) }
-    var printer = Printer()
-    for line in table.lines { try printer.line(line) }
-    try printer.flush()
+    try Printer.print(table.lines)
   }
 }

@@ -30,13 +30,11 @@ struct MemberAddress: AsyncParsableCommand {
       let (membership, document) = try await client.membersDocument()
       return try MemberReport(membership: membership, document: document).print(as: .json)
     }
-    var printer = Printer()
-    try printer.line(
+    try Printer.print(
       isReached
         ? "node \(id) is looked for at \(addresses.peer) now, and answers"
         : "node \(id) is looked for at \(addresses.peer) now, and does not answer yet: start it "
           + "there, with listen.peer and listen.client as given here")
-    try printer.flush()
   }
 
   /// Somebody else at the new address means that it is mistyped. Nobody at all may be on the way.

@@ -69,7 +69,8 @@ struct MemberCommand: AsyncParsableCommand {
   struct Remove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Takes a member out of the cluster.",
-      discussion: "A leader hands over as it goes. Stop the removed node's process afterwards.")
+      discussion:
+        "A leader hands over first. Stop the removed node afterwards, and wipe its directory.")
 
     @Argument(help: "The member.") var id: UInt64
     @OptionGroup var waiting: WaitingOptions
@@ -77,9 +78,21 @@ struct MemberCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let client = try connection.client()
-      try await client.removeMember(NodeID(id))
-      try await waiting.arrive(NodeID(id), as: .stranger, client, output.format)
+      var configuration = try connection.configuration()
+      let remaining = try await KeyValueClient(configuration).removeMember(NodeID(id)).members
+      // The removed node, which may be the only endpoint given, does not learn how the change ends.
+      let isSecure = configuration.endpoints.contains(where: \.isSecure)
+      let others = remaining.filter { $0.id.number != id }.compactMap { member in
+        var endpoint = Endpoint(member.clientAddress)
+        endpoint?.isSecure = isSecure
+        return endpoint
+      }
+      configuration.endpoints = others + configuration.endpoints
+      try await waiting.arrive(
+        NodeID(id), as: .stranger, KeyValueClient(configuration), output.format)
+      Terminal.complain(
+        "stop node \(id) and wipe its data directory: if it has missed its removal, it can elect a "
+          + "second leader with a node that is started from an old copy of its directory")
     }
   }
 }

@@ -32,9 +32,7 @@ struct MemberToken: AsyncParsableCommand {
     let taken = try members.map(\.id.number) + own.folder.expected(at: Date())
     let number = node ?? (taken.max() ?? 0) + 1
     let token = try own.folder.makeToken(for: number, at: "\(place)", Date())
-    var printer = Printer()
-    try printer.line("kvnode join \(token.text)")
-    try printer.flush()
+    try Printer.print("kvnode join \(token.text)")
   }
 }
 

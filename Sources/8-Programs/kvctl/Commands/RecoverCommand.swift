@@ -40,12 +40,7 @@ struct RecoverCommand: ParsableCommand {
       for directory in subject.directories { try StoppedNodes.checkIsIdle(directory) }
       let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
       let state = try ReplayedState(plan)
-      var printer = Printer()
-      switch output.format {
-      case .json: try printer.line(plan.document(state))
-      case .simple, .table: for line in plan.lines(state) { try printer.line(line) }
-      }
-      try printer.flush()
+      try Printer.print(as: output.format, json: plan.document(state), plan.lines(state))
     }
   }
 

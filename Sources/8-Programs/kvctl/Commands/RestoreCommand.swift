@@ -65,9 +65,7 @@ struct RestoreCommand: AsyncParsableCommand {
     } else {
       lines.append("nothing was changed: --file saves this state, --prefix puts keys back")
     }
-    var printer = Printer()
-    for line in lines where !dryRun { try printer.line(line) }
-    try printer.flush()
+    if !dryRun { try Printer.print(lines) }
   }
 
   /// A function of its own, so that the state is freed before the file is decoded again.

@@ -45,8 +45,6 @@ struct RevertCommand: AsyncParsableCommand {
     var work = Reversion(client, isDryRun: dryRun)
     try await work.run(range) { try await before.next() }
     guard !dryRun else { return }
-    var printer = Printer()
-    try printer.line("\(work.summary), as of revision \(past.number)")
-    try printer.flush()
+    try Printer.print("\(work.summary), as of revision \(past.number)")
   }
 }

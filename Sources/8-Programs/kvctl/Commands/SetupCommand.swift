@@ -88,15 +88,13 @@ struct SetupCommand: AsyncParsableCommand {
     _ file: NodeFile, _ setup: MachineSetup, _ connection: ConnectionOptions
   ) async throws {
     try await setup.startService(monitor: TerminalMonitor())
-    try await setup.waitForResponse(connect: Dialing.client)
+    try await setup.waitForResponse()
     try await Admission.admit(file, connection)
   }
 
   private var client: HostPort { HostPort(host: host, port: clientPort) }
 
   private func say(_ lines: [String]) throws {
-    var printer = Printer()
-    for line in lines { try printer.line(line) }
-    try printer.flush()
+    try Printer.print(lines)
   }
 }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 
 struct TopCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

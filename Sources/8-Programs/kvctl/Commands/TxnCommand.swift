@@ -19,9 +19,7 @@ struct TxnCommand: AsyncParsableCommand {
     var input = try TextInput(file)
     let document = try input.readAll(limit: Limits.inputBytes)
     let answer = try await connection.client().transact(document: document)
-    var printer = Printer()
-    try printer.line(answer.document)
-    try printer.flush()
+    try Printer.print(as: .json, json: answer.document, [])
     if !answer.succeeded {
       throw CommandFailure("a comparison failed: the failure branch was done", status: .negative)
     }

@@ -21,12 +21,7 @@ struct VipDoctor: AsyncParsableCommand {
   func run() async throws {
     let address = try await VipObserve.resolve(address, by: connection)
     let report = HostReport(for: address, on: interface)
-    var printer = Printer()
-    switch output.format {
-    case .json: try printer.line(report.json)
-    case .simple, .table: for line in report.lines { try printer.line(line) }
-    }
-    try printer.flush()
+    try Printer.print(as: output.format, json: report.json, report.lines)
     guard report.tier != .none else {
       throw CommandFailure("\(address) cannot be held on \(interface)")
     }

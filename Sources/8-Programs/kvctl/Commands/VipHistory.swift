@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct VipHistory: AsyncParsableCommand {
@@ -22,8 +23,7 @@ struct VipHistory: AsyncParsableCommand {
     else {
       throw CommandFailure("no leader is known: see kvctl status", status: .unavailable)
     }
-    let client = KeyValueClient(
-      ClientConfiguration(toward: [endpoint], deadline: connection.timeout.duration))
+    let client = Dialing.client(endpoint, within: connection.timeout.duration)
     defer { client.close() }
     // A proven read makes the leader apply all that was acknowledged before; then the page is read.
     _ = try await client.page(RangeQuery(range: .all, content: .countOnly))

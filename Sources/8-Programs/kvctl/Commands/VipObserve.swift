@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import Determinism
 internal import LinuxNetwork
 internal import NetworkTypes
@@ -36,7 +37,7 @@ struct VipObserve: AsyncParsableCommand {
     var printer = Printer()
     let start = BootClock.now()
     let end = seconds.map { start + .seconds($0) } ?? .distantFuture
-    try observer.run(until: end) { finding in
+    try observer.run(until: end, TerminalMonitor()) { finding in
       switch output.format {
       case .json: try printer.line(finding.json)
       case .simple, .table: try printer.line(finding.line(since: start))

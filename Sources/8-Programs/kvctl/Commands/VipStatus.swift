@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -18,12 +19,7 @@ struct VipStatus: AsyncParsableCommand {
 
   func run() async throws {
     let view = try await AddressView.gather(connection)
-    var printer = Printer()
-    switch output.format {
-    case .json: try printer.line(view.document)
-    case .simple, .table: for line in view.lines { try printer.line(line) }
-    }
-    try printer.flush()
+    try Printer.print(as: output.format, json: view.document, view.lines)
     guard !view.holders.isEmpty else {
       throw CommandFailure("nobody holds the address", status: .unavailable)
     }
@@ -47,17 +43,14 @@ struct VipAnnounce: AsyncParsableCommand {
     guard let holder = view.holders.first, let endpoint = holder.endpoint else {
       throw CommandFailure("nobody holds the address", status: .unavailable)
     }
-    let client = KeyValueClient(
-      ClientConfiguration(toward: [endpoint], deadline: connection.timeout.duration))
+    let client = Dialing.client(endpoint, within: connection.timeout.duration)
     defer { client.close() }
     let report = try await client.announceAddress()
     guard report.heldTerm != nil else {
       throw CommandFailure("\(holder.id) has just let go of it: try again", status: .unavailable)
     }
-    var printer = Printer()
-    try printer.line(
+    try Printer.print(
       output.format == .json
         ? #"{"announced":\#(holder.id.number)}"# : "\(holder.id) announces the address")
-    try printer.flush()
   }
 }

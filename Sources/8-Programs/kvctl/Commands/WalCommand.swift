@@ -70,12 +70,7 @@ struct WalCommand: ParsableCommand {
     func run() throws {
       var summary = LogSummary()
       try subject.inspect { summary.count($0) }
-      var printer = Printer()
-      switch output.format {
-      case .json: try printer.line(summary.document)
-      case .simple, .table: for line in summary.lines { try printer.line(line) }
-      }
-      try printer.flush()
+      try Printer.print(as: output.format, json: summary.document, summary.lines)
       guard summary.troubles.isEmpty else {
         throw CommandFailure(
           "\(subject.directory): \(summary.troubles.count) findings; a faulty record is repaired "

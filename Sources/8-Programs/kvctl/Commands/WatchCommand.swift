@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
+internal import CommandSupervision
 internal import JSONText
 internal import KeyValueClient
 
@@ -40,7 +41,9 @@ struct WatchCommand: AsyncParsableCommand {
     let range = prefix ? KeyRange.prefix(key.bytes) : .key(key.bytes)
     let changes = try connection.client().watch(range, from: from.map { Revision($0) })
     guard command.isEmpty else {
-      let handler = WatchHandler(words: command, gracePeriod: stop.killAfter.duration)
+      let handler = WatchHandler(command, gracePeriod: stop.killAfter.duration, TerminalMonitor()) {
+        Environment.current.forHandler(of: $0)
+      }
       return try await handler.run(changes)
     }
     for try await change in changes {

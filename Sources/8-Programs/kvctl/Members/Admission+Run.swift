@@ -9,7 +9,7 @@ extension Admission {
   func run(
     _ connection: ConnectionOptions, _ waiting: WaitingOptions, _ format: OutputFormat
   ) async throws {
-    let found = try await identify(within: connection.timeout.duration, connect: Dialing.client)
+    let found = try await identify(within: connection.timeout.duration)
     let client = try connection.client()
     try await add(found, to: client)
     try await waiting.arrive(node, as: aim == .learner ? .learner : .voter, client, format)

@@ -9,12 +9,7 @@ struct MemberReport {
   let document: [UInt8]
 
   func print(as format: OutputFormat) throws(OutputFault) {
-    var printer = Printer()
-    switch format {
-    case .json: try printer.line(document)
-    case .simple, .table: for line in lines { try printer.line(line) }
-    }
-    try printer.flush()
+    try Printer.print(as: format, json: document, lines)
   }
 
   var lines: [String] {

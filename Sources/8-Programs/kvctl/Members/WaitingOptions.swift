@@ -24,9 +24,7 @@ struct WaitingOptions: ParsableArguments {
       let (membership, document) = try await client.membersDocument()
       return try MemberReport(membership: membership, document: document).print(as: .json)
     }
-    var printer = Printer()
-    try printer.line(
+    try Printer.print(
       noWait ? "begun: see kvctl member ls" : MemberArrival.sentence(node, reached: goal))
-    try printer.flush()
   }
 }

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import KeyValueClient
 
 /// Whom a command trusts, and as whom it asks.

@@ -13,6 +13,25 @@ struct Printer {
 
   init(isTerminal: Bool = Terminal.Stream.output.isTerminal) { self.isTerminal = isTerminal }
 
+  /// Prints a command's whole output.
+  static func print(_ lines: [String]) throws(OutputFault) {
+    var printer = Printer()
+    for line in lines { try printer.line(line) }
+    try printer.flush()
+  }
+
+  static func print(_ line: String) throws(OutputFault) { try print([line]) }
+
+  /// Prints a result that is a JSON document, or else lines for people.
+  static func print(
+    as format: OutputFormat, json: @autoclosure () -> [UInt8], _ lines: @autoclosure () -> [String]
+  ) throws(OutputFault) {
+    guard format == .json else { return try print(lines()) }
+    var printer = Printer()
+    try printer.line(json())
+    try printer.flush()
+  }
+
   mutating func write(_ bytes: some Collection<UInt8>) throws(OutputFault) {
     append(data: bytes)
     if pending.count >= Self.flushSize { try flush() }

@@ -85,6 +85,11 @@ struct RoleCommand: AsyncParsableCommand {
         throw CommandFailure("say read, write or readwrite, not '\(access)'", status: .usage)
       }
       try await connection.client().grantPermission(access, on: keys.range, toRole: name)
+      if keys.range.end == .single, let last = keys.key.bytes.last, "*/".utf8.contains(last) {
+        Terminal.complain(
+          "this permits one key only; for all keys that begin with a prefix, pass it without `*` "
+            + "and add --prefix")
+      }
     }
   }
 

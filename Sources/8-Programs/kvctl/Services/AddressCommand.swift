@@ -123,9 +123,7 @@ struct AddressHistoryCommand: AsyncParsableCommand {
         add(holder, from: since, until: nil, address.reason)
       }
     }
-    var printer = Printer()
-    for line in table.lines { try printer.line(line) }
-    try printer.flush()
+    try Printer.print(table.lines)
   }
 }
 

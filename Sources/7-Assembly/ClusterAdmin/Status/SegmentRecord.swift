@@ -1,5 +1,5 @@
-internal import Determinism
-internal import NetworkTypes
+package import Determinism
+package import NetworkTypes
 
 /// What an observer concludes from who claimed an address, and when; a value, fed in the order of
 /// the wire.
@@ -8,9 +8,9 @@ internal import NetworkTypes
 /// a move, or two holders; they are told apart by what follows: a holder that is replaced is heard
 /// no more. So whoever is heard between two frames of another, for a stay shorter than any move
 /// takes, is a second holder; and so is whoever answers a question that another has answered.
-struct SegmentRecord: Equatable {
+package struct SegmentRecord: Equatable {
   /// What was concluded, as soon as it was.
-  enum Finding: Equatable {
+  package enum Finding: Equatable {
     /// The first that was heard, or heard again after nobody was, from this instant on.
     case held(by: HardwareAddress, at: Instant)
     /// Another one than before. `silence`: from the last frame of the old to the first of the new.
@@ -25,15 +25,15 @@ struct SegmentRecord: Equatable {
   /// The time in which one MAC, then another, then the first again cannot be two moves.
   let shortestStay: TimeSpan
 
-  private(set) var questions = 0
-  private(set) var frames = 0
-  private(set) var moves = 0
+  package private(set) var questions = 0
+  package private(set) var frames = 0
+  package private(set) var moves = 0
   /// How often there were two holders at once, each time for however long.
-  private(set) var overlaps = 0
+  package private(set) var overlaps = 0
   /// When two holders were noticed last.
   private var overlapped: Instant?
   /// Of every time without a holder.
-  private(set) var absences: [TimeSpan] = []
+  package private(set) var absences: [TimeSpan] = []
   /// Who was heard last, and who before that.
   private var current: Stay?
   private var before: Stay?
@@ -45,7 +45,7 @@ struct SegmentRecord: Equatable {
     var end: Instant
   }
 
-  init(shortestStay: TimeSpan = .milliseconds(50)) { self.shortestStay = shortestStay }
+  package init(shortestStay: TimeSpan = .milliseconds(50)) { self.shortestStay = shortestStay }
 
   /// A question goes out.
   mutating func asked() {

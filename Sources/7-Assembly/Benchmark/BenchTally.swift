@@ -1,31 +1,33 @@
 /// What came of a benchmark.
-struct BenchTally: Sendable {
-  var puts = LatencyHistogram()
-  var gets = LatencyHistogram()
+package struct BenchTally: Sendable {
+  package var puts = LatencyHistogram()
+  package var gets = LatencyHistogram()
   /// Gets of keys that do not exist; they count as gets.
-  var missing: UInt64 = 0
+  package var missing: UInt64 = 0
   /// Told to come back later (429): the server had as much as it takes.
-  var busy: UInt64 = 0
+  package var busy: UInt64 = 0
   /// Refused by the server for another reason.
-  var refused: UInt64 = 0
+  package var refused: UInt64 = 0
+  /// The message of one of those.
+  package var refusal: String?
   /// Connection lost, or no reply in time.
-  var lost: UInt64 = 0
+  package var lost: UInt64 = 0
   /// Requests that were due by `rate` and could not be sent, because every connection was busy to
   /// the end.
-  var notSent: UInt64 = 0
-  var seconds: Double = 0
+  package var notSent: UInt64 = 0
+  package var seconds: Double = 0
   /// The longest time, in nanoseconds, in which one event loop got no answer, and its end in
   /// nanoseconds after the start.
-  var longestPause: UInt64 = 0
-  var longestPauseEnd: UInt64 = 0
+  package var longestPause: UInt64 = 0
+  package var longestPauseEnd: UInt64 = 0
   /// Those that the machine's own pauses could explain.
   private var pauses: [MachineWatch.Pause] = []
   /// The longest of them, less the time in which the machine itself stood still, in nanoseconds.
-  private(set) var longestOwnPause: UInt64 = 0
+  package private(set) var longestOwnPause: UInt64 = 0
   /// The longest time in which the machine stood still, in nanoseconds.
-  private(set) var longestMachinePause: UInt64 = 0
+  package private(set) var longestMachinePause: UInt64 = 0
   /// The largest latency of what was answered in each second, in nanoseconds.
-  var largestEachSecond: [UInt64] = []
+  package var largestEachSecond: [UInt64] = []
 
   /// - Parameter end: in nanoseconds after the start.
   mutating func paused(_ pause: MachineWatch.Pause, until end: UInt64) {
@@ -55,6 +57,7 @@ struct BenchTally: Sendable {
     missing += other.missing
     busy += other.busy
     refused += other.refused
+    refusal = refusal ?? other.refusal
     lost += other.lost
     notSent += other.notSent
     seconds = max(seconds, other.seconds)

@@ -1,9 +1,11 @@
-internal import BinaryCodec
-internal import KeyValueClient
+package import AdminSupport
+package import BinaryCodec
+package import KeyValueClient
 
 /// What a benchmark does.
-struct BenchPlan: Sendable {
-  enum Work: Sendable {
+package struct BenchPlan: Sendable {
+  /// Which requests are sent.
+  package enum Work: Sendable {
     case put
     case get
     /// So many puts in a hundred requests, gets else.
@@ -12,28 +14,37 @@ struct BenchPlan: Sendable {
     case fill
   }
 
-  enum Length: Sendable {
+  /// When it ends.
+  package enum Length: Sendable {
     case requests(Int)
     case time(Duration)
   }
 
-  var work: Work
-  var length: Length
+  package var work = Work.put
+  package var length = Length.requests(0)
   /// Requests a second, whether or not earlier ones were answered; nil: each connection sends its
   /// next request when it has its reply.
-  var rate: Double?
+  package var rate: Double?
   /// With `rate`: what finds every connection busy is not sent at all, instead of late.
-  var drops = false
-  var connections: Int
+  package var drops = false
+  package var connections = 1
   /// Connections beside those that only stay open.
-  var idleConnections = 0
-  var keys: Int
-  var prefix: Bytes
-  var valueSize: Int
-  var endpoints: [Endpoint]
-  var timeout: Duration
+  package var idleConnections = 0
+  package var keys = 1
+  package var prefix: Bytes = []
+  package var valueSize = 0
+  package let endpoints: [Endpoint]
+  package var timeout: Duration
   /// One for all connections: it reads the certificates once.
-  let encryption = Dialing.transport
+  package let encryption: Encryption
+  package let monitor: any ProgressMonitor
+
+  package init(
+    endpoints: [Endpoint], timeout: Duration, encryption: Encryption, monitor: any ProgressMonitor
+  ) {
+    (self.endpoints, self.timeout) = (endpoints, timeout)
+    (self.encryption, self.monitor) = (encryption, monitor)
+  }
 
   /// The share of one of `count` loops that do it together.
   func share(_ number: Int, of count: Int) -> BenchPlan {

@@ -1,17 +1,18 @@
-internal import Determinism
+package import AdminSupport
+package import Determinism
 internal import Glibc
 internal import LinuxNetwork
-internal import NetworkTypes
+package import NetworkTypes
 
 /// Asks a segment again and again who has an address, and tells what it hears.
-struct AddressObserver {
+package struct AddressObserver {
   /// Between two questions.
   static let beat = TimeSpan.milliseconds(10)
 
   private let segment: Segment
-  private(set) var record = SegmentRecord()
+  package private(set) var record = SegmentRecord()
 
-  init(_ address: IPAddress, on interface: String) throws(CommandFailure) {
+  package init(_ address: IPAddress, on interface: String) throws(CommandFailure) {
     do throws(NetworkFault) {
       segment = try Segment(for: address, on: try NetworkInterface.named(interface))
     } catch {
@@ -20,11 +21,12 @@ struct AddressObserver {
   }
 
   /// Until `deadline`, or until somebody ends it by a signal.
-  mutating func run(
-    until deadline: Instant, tell: (SegmentRecord.Finding) throws -> Void
+  package mutating func run(
+    until deadline: Instant, _ monitor: some ProgressMonitor,
+    tell: (SegmentRecord.Finding) throws -> Void
   ) throws {
     var next = BootClock.now()
-    while !Interruption.isRequested {
+    while !monitor.isInterrupted {
       let now = BootClock.now()
       guard now < deadline else { break }
       if now >= next {

@@ -1,16 +1,16 @@
 /// Latencies in nanoseconds, counted in buckets of at most 1/128 of their value (the shape of Gil
 /// Tene's HdrHistogram): recording is a shift and an increment, and every percentile is within 0.8
 /// %.
-struct LatencyHistogram: Equatable {
+package struct LatencyHistogram: Equatable {
   private static let precisionBits = 7
   private static let half = 1 << precisionBits
 
   private var buckets: [UInt64]
-  private(set) var count: UInt64 = 0
+  package private(set) var count: UInt64 = 0
   private(set) var largest: UInt64 = 0
   private var sum: Double = 0
 
-  init() {
+  package init() {
     buckets = Array(
       repeating: 0, count: (UInt64.bitWidth - Self.precisionBits + 1) * Self.half)
   }
@@ -29,11 +29,11 @@ struct LatencyHistogram: Equatable {
     sum += other.sum
   }
 
-  var mean: Double { count == 0 ? 0 : sum / Double(count) }
+  package var mean: Double { count == 0 ? 0 : sum / Double(count) }
 
   /// The latency that `share` (0 to 1) of the recorded ones do not exceed; 0 when nothing was
   /// recorded.
-  func percentile(_ share: Double) -> UInt64 {
+  package func percentile(_ share: Double) -> UInt64 {
     let rank = max(1, UInt64((share * Double(count)).rounded(.up)))
     var seen: UInt64 = 0
     for (bucket, here) in buckets.enumerated() where here > 0 {

@@ -1,6 +1,6 @@
 internal import ClientProtocol
-internal import KeyValueClient
-internal import RaftTypes
+package import KeyValueClient
+package import RaftTypes
 
 // Nodes tell each other addresses that mean something in their own network. Seen from another
 // machine `0.0.0.0:7379` or `127.0.0.1:7381` leads to whoever listens here, and one behind a
@@ -8,12 +8,11 @@ internal import RaftTypes
 extension ClusterView {
   /// Where a node is reached from here: at the address that it tells, once it answers there itself,
   /// else where it answered before.
-  func endpoint(of id: NodeID, within timeout: Duration) async -> Endpoint? {
+  package func endpoint(of id: NodeID, within timeout: Duration) async -> Endpoint? {
     if let node = status.nodes.first(where: { $0.id == id }),
       let told = Endpoint(node.clientAddress)?.secured(as: asked[0].endpoint)
     {
-      let client = KeyValueClient(
-        ClientConfiguration(toward: [told], deadline: timeout, replyTimeout: timeout))
+      let client = Dialing.client(told, within: timeout)
       defer { client.close() }
       if let answer = try? await client.node(), isSame(answer, node) { return told }
     }
@@ -21,7 +20,7 @@ extension ClusterView {
   }
 
   /// Where the leader is reached, then the other nodes; whatever answered when that is nowhere.
-  func endpoints(within timeout: Duration) async -> [Endpoint] {
+  package func endpoints(within timeout: Duration) async -> [Endpoint] {
     let nodes = status.nodes.map(\.id)
     let found = await withTaskGroup(of: (NodeID, Endpoint?).self) { group in
       for id in nodes { group.addTask { (id, await endpoint(of: id, within: timeout)) } }

@@ -1,22 +1,23 @@
-internal import Certificates
-internal import FoundationEssentials
-internal import KeyValueClient
+package import AdminSupport
+package import Certificates
+package import FoundationEssentials
+package import KeyValueClient
 internal import Synchronization
 
 /// kvctl's TLS material as it is now. It is asked for at each new connection, because a watch or a
 /// lock can outlive a certificate.
-final class ClientCertificates: Sendable {
+package final class ClientCertificates: Sendable {
   private let load: @Sendable (_ previous: ClientEncryption, Date) throws -> ClientEncryption
   private let latest: Mutex<ClientEncryption>
 
   /// Settings that never change.
-  init(_ fixed: ClientEncryption) {
+  package init(_ fixed: ClientEncryption) {
     latest = Mutex(fixed)
     load = { previous, _ in previous }
   }
 
   /// From PEM files, which may be replaced at any time. Throws unless they are usable now.
-  init(authority: String?, certificate: String?, key: String?) throws(CommandFailure) {
+  package init(authority: String?, certificate: String?, key: String?) throws(CommandFailure) {
     if let half = certificate ?? key, certificate == nil || key == nil {
       let missing = key == nil ? "--key or QUOIN_KEY" : "--cert or QUOIN_CERT"
       throw CommandFailure(
@@ -41,7 +42,7 @@ final class ClientCertificates: Sendable {
 
   /// From a node's directory. Whoever can read the CA's key can do everything, and so connects as
   /// root, with a short-lived certificate that is never stored.
-  init(of folder: CertificateFolder, at now: Date) throws {
+  package init(of folder: CertificateFolder, at now: Date) throws {
     latest = Mutex(try Self.issue(from: folder, at: now))
     let issued = Mutex(now)
     load = { previous, now in

@@ -1,3 +1,4 @@
+internal import Benchmark
 internal import JSONText
 
 /// A benchmark's result for people and for scripts.
@@ -48,7 +49,8 @@ struct BenchReport {
     [
       (tally.missing, "gets found no key (--fill writes them first)"),
       (tally.busy, "requests were told to come back later (429)"),
-      (tally.refused, "requests were refused"), (tally.lost, "requests were lost"),
+      (tally.refused, "requests were refused" + (tally.refusal.map { ": \($0)" } ?? "")),
+      (tally.lost, "requests were lost"),
       (tally.notSent, "requests were due and could not be sent: every connection was busy"),
     ].filter { $0.0 > 0 }.map { "\(Figures.grouped($0.0)) \($0.1)" }
   }

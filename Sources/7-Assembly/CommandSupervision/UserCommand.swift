@@ -1,3 +1,4 @@
+internal import AdminSupport
 internal import BinaryCodec
 internal import ChildProcesses
 internal import Glibc

@@ -1,17 +1,19 @@
-internal import BinaryCodec
+package import BinaryCodec
 
 /// Bytes as one line of text: what keys look like on the command line, and keys and values in
 /// tables and TSV.
 ///
 /// `\\`, `\t`, `\n`, `\r` and `\xHH`; everything else stands for itself as UTF-8. What is printed
 /// reads back as the same bytes.
-enum EscapedText {
-  struct Fault: Error, Equatable {
+package enum EscapedText {
+  /// A backslash that starts no valid escape.
+  package struct Fault: Error, Equatable {
     /// Offset of the backslash, in bytes.
-    let at: Int
+    package let at: Int
   }
 
-  static func parse(_ text: Bytes) throws(Fault) -> Bytes {
+  /// The bytes that `text` stands for.
+  package static func parse(_ text: Bytes) throws(Fault) -> Bytes {
     let backslash = UInt8(ascii: "\\")
     guard text.contains(backslash) else { return text }
     var bytes: [UInt8] = []
@@ -43,7 +45,7 @@ enum EscapedText {
   }
 
   /// Control characters, the backslash and bytes that are not UTF-8 as escapes.
-  static func write(_ bytes: Bytes, into text: inout [UInt8]) {
+  package static func write(_ bytes: Bytes, into text: inout [UInt8]) {
     if let valid = String(validating: bytes, as: UTF8.self) {
       for scalar in valid.unicodeScalars {
         let isControl = scalar.properties.generalCategory == .control
@@ -54,7 +56,8 @@ enum EscapedText {
     }
   }
 
-  static func string(_ bytes: Bytes) -> String {
+  /// `bytes`, escaped.
+  package static func string(_ bytes: Bytes) -> String {
     var text: [UInt8] = []
     write(bytes, into: &text)
     return String(decoding: text, as: UTF8.self)

@@ -3,7 +3,10 @@ internal import NIOCore
 
 /// One connection of a benchmark, replaced when it is lost. Confined to its event loop.
 final class BenchLane {
-  enum Outcome { case done, missing, busy, refused, lost }
+  enum Outcome: Equatable {
+    case done, missing, busy, lost
+    case refused(reason: String?)
+  }
 
   private let plan: BenchPlan
   private let loop: any EventLoop
@@ -70,7 +73,8 @@ final class BenchLane {
           self.finish(.missing, isPut: isPut, due: due)
         case .success(let reply) where reply.status == 429:
           self.finish(.busy, isPut: isPut, due: due)
-        case .success: self.finish(.refused, isPut: isPut, due: due)
+        case .success(let reply):
+          self.finish(.refused(reason: reply.errorMessage), isPut: isPut, due: due)
         case .failure:
           self.connection = nil
           self.endpoint += 1

@@ -1,9 +1,10 @@
-internal import ClientProtocol
-internal import KeyValueClient
+package import AdminSupport
+package import ClientProtocol
+package import KeyValueClient
 internal import RaftTypes
 
 /// The cluster as put together from the answers of several endpoints.
-struct ClusterView {
+package struct ClusterView {
   /// What one endpoint said.
   struct Answer: Equatable, Sendable {
     let endpoint: Endpoint
@@ -13,9 +14,9 @@ struct ClusterView {
     var node: NodeID?
   }
 
-  let status: ClusterStatus
+  package let status: ClusterStatus
   /// The document of the node that is believed, as it came.
-  let document: [UInt8]
+  package let document: [UInt8]
   /// What was asked, in order, and which node answered there.
   let asked: [(endpoint: Endpoint, node: NodeID?)]
 
@@ -48,7 +49,7 @@ struct ClusterView {
 
 extension ClusterView {
   /// Asks every endpoint at once, each within `timeout`.
-  static func gather(
+  package static func gather(
     _ endpoints: [Endpoint], timeout: Duration
   ) async throws(CommandFailure) -> ClusterView {
     let results = await withTaskGroup(of: (Int, Result<Answer, ClientError>).self) { group in
@@ -86,8 +87,7 @@ extension ClusterView {
   private static func ask(
     _ endpoint: Endpoint, _ timeout: Duration
   ) async -> Result<Answer, ClientError> {
-    let client = KeyValueClient(
-      ClientConfiguration(toward: [endpoint], deadline: timeout, replyTimeout: timeout))
+    let client = Dialing.client(endpoint, within: timeout)
     do throws(ClientError) {
       let (status, document) = try await client.statusDocument()
       let node = try? await client.node().id

@@ -1,16 +1,28 @@
+package import AdminSupport
 internal import BinaryCodec
 internal import ChildProcesses
 internal import ClientProtocol
-internal import KeyValueClient
+package import KeyValueClient
 
 /// Runs a user's command for each event of a watch, one at a time. What a command leaves running in
 /// the background is ended when the watch ends.
-struct WatchHandler: Sendable {
-  let words: [String]
-  let gracePeriod: Duration
+package struct WatchHandler: Sendable {
+  private let words: [String]
+  private let gracePeriod: Duration
+  private let monitor: any ProgressMonitor
+  private let variables: @Sendable (String) -> [String: String?]
+
+  /// - Parameter variables: for the command that handles a change of the given key.
+  package init(
+    _ words: [String], gracePeriod: Duration, _ monitor: any ProgressMonitor,
+    variables: @escaping @Sendable (String) -> [String: String?]
+  ) {
+    (self.words, self.gracePeriod, self.monitor) = (words, gracePeriod, monitor)
+    self.variables = variables
+  }
 
   /// Runs until the watch fails or kvctl is told to stop.
-  func run(_ changes: WatchSequence) async throws {
+  package func run(_ changes: WatchSequence) async throws {
     StopSignals.catchAll()
     let work = Task { try await handle(changes) }
     let canceller = Task {
@@ -46,10 +58,10 @@ struct WatchHandler: Sendable {
     for event: KeyEvent, at revision: Revision
   ) throws(CommandFailure) -> RunningCommand {
     let value = event.item?.value ?? []
-    var variables = Environment.current.forHandler(of: event.keyText)
+    var variables = variables(event.keyText)
     variables["QUOIN_KEY_ESCAPED"] = EscapedText.string(event.key)
     variables["QUOIN_REVISION"] = "\(revision.number)"
-    variables["QUOIN_TYPE"] = event.typeName
+    variables["QUOIN_TYPE"] = event.item == nil ? "delete" : "put"
     variables["QUOIN_VALUE"] = String(decoding: value, as: UTF8.self)
     return try UserCommand(
       words: words, environment: variables, input: value, gracePeriod: gracePeriod
@@ -60,7 +72,7 @@ struct WatchHandler: Sendable {
     while command.state.exitStatus == nil, StopSignals.pending == nil { await command.poll() }
     guard StopSignals.pending == nil, let code = command.state.exitStatus?.shellCode, code != 0
     else { return }
-    Terminal.complain(
+    monitor.warn(
       "\(words[0]) ended with status \(code) for \(EscapedText.string(event.key)) at revision "
         + "\(revision.number); going on")
   }
@@ -81,6 +93,6 @@ struct WatchHandler: Sendable {
       }
     }
     guard commands.contains(where: { !$0.state.isGone }) else { return }
-    Terminal.complain("cannot end all processes of \(words[0]); find and end them")
+    monitor.warn("cannot end all processes of \(words[0]); find and end them")
   }
 }

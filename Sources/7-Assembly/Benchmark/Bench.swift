@@ -1,3 +1,4 @@
+internal import AdminSupport
 internal import KeyValueClient
 internal import NIOCore
 internal import NIOPosix
@@ -11,8 +12,9 @@ final class BenchCounter: Sendable {
 }
 
 /// Runs a plan on its own event loops.
-enum Bench {
-  static func run(_ plan: BenchPlan, threads: Int) async throws -> BenchTally {
+package enum Bench {
+  /// Returns when the plan is done or interrupted.
+  package static func run(_ plan: BenchPlan, threads: Int) async throws -> BenchTally {
     let group = MultiThreadedEventLoopGroup(numberOfThreads: threads)
     let counter = BenchCounter()
     let idle = try await openIdle(plan, on: group)
@@ -44,7 +46,7 @@ enum Bench {
     _ plan: BenchPlan, on group: MultiThreadedEventLoopGroup
   ) async throws -> [Connection] {
     var open: [Connection] = []
-    while open.count < plan.idleConnections, !Interruption.isRequested {
+    while open.count < plan.idleConnections, !plan.monitor.isInterrupted {
       let wanted = min(100, plan.idleConnections - open.count)
       let opening = (0..<wanted).map { number in
         let endpoint = plan.endpoints[(open.count + number) % plan.endpoints.count]
@@ -57,7 +59,6 @@ enum Bench {
   }
 
   private static func watch(_ plan: BenchPlan, _ counter: BenchCounter) async {
-    var bar = ProgressBar()
     let start = ContinuousClock.now
     while !Task.isCancelled {
       let elapsed = ContinuousClock.now - start
@@ -68,10 +69,10 @@ enum Bench {
         case .time(let duration): elapsed / duration
         }
       let rate = Double(done) / max(0.001, elapsed / .seconds(1))
-      bar.update(
+      plan.monitor.update(
         share: share, "\(Figures.grouped(done)) requests  \(Figures.grouped(Int(rate)))/s")
       try? await Task.sleep(for: .milliseconds(100))
     }
-    bar.clear()
+    plan.monitor.clear()
   }
 }

@@ -1,3 +1,4 @@
+internal import AdminSupport
 internal import KeyValueClient
 internal import NIOCore
 
@@ -96,7 +97,9 @@ final class BenchDriver {
       if isPut { tally.puts.record(latency) } else { tally.gets.record(latency) }
       if outcome == .missing { tally.missing += 1 }
     case .busy: tally.busy += 1
-    case .refused: tally.refused += 1
+    case .refused(let reason):
+      tally.refused += 1
+      tally.refusal = reason ?? tally.refusal
     case .lost: tally.lost += 1
     }
   }
@@ -110,7 +113,7 @@ final class BenchDriver {
   }
 
   private var isOver: Bool {
-    if Interruption.isRequested || left == 0 { return true }
+    if plan.monitor.isInterrupted || left == 0 { return true }
     return end.map { NIODeadline.now() >= $0 } ?? false
   }
 

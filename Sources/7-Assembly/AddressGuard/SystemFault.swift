@@ -1,13 +1,13 @@
 import Glibc
 
 /// A system call that failed, in words.
-struct SystemFault: Error, CustomStringConvertible {
-  let description: String
+package struct SystemFault: Error, CustomStringConvertible {
+  package let description: String
 
   /// - Parameter what: the call and its subject.
   init(_ what: String, code: Int32 = errno) {
     description = "\(what): \(String(cString: strerror(code)))"
   }
 
-  init(sentence: String) { description = sentence }
+  package init(sentence: String) { description = sentence }
 }

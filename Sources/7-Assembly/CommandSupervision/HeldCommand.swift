@@ -1,18 +1,25 @@
+package import AdminSupport
 internal import ChildProcesses
 internal import ClientProtocol
 internal import Glibc
-internal import KeyValueClient
+package import KeyValueClient
 
 /// A user's command that, with all its descendants, may run only while a lock is held.
-struct HeldCommand {
-  let lock: HeldLock
-  /// Empty: only hold the lock.
-  let words: [String]
-  let gracePeriod: Duration
+package struct HeldCommand {
+  private let lock: HeldLock
+  private let words: [String]
+  private let gracePeriod: Duration
+  private let monitor: any ProgressMonitor
 
-  /// Ends kvctl with the command's exit status.
-  func run() async throws {
-    StopSignals.catchAll()
+  package init(
+    _ words: [String], holding lock: HeldLock, gracePeriod: Duration, _ monitor: any ProgressMonitor
+  ) {
+    (self.lock, self.words, self.gracePeriod, self.monitor) = (lock, words, gracePeriod, monitor)
+  }
+
+  /// Runs the command and releases the lock. Without a command, holds it until a signal comes.
+  /// - Returns: the command's exit status, as a shell reports it.
+  package func run() async throws -> Int32 {
     guard !words.isEmpty else { return try await hold() }
     let command: RunningCommand
     do {
@@ -38,19 +45,17 @@ struct HeldCommand {
       let effect = wasCutShort ? ", and \(words[0]) was ended" : " while \(words[0]) ran"
       throw CommandFailure("the lock \(event)\(effect)\(cause)", status: .negative)
     }
-    exit(status.shellCode)
+    return status.shellCode
   }
 
-  private func hold() async throws {
-    var printer = Printer()
-    try printer.line(lock.proof.headerText)
-    try printer.flush()
+  private func hold() async throws -> Int32 {
     while lock.isHeld, StopSignals.pending == nil {
       try await Task.sleep(for: Limits.commandPollInterval)
     }
     let (isHeld, cause) = (lock.isHeld, renewalFailure)
     try? await lock.release()
     guard isHeld else { throw CommandFailure("the lock was lost\(cause)", status: .negative) }
+    return 0
   }
 
   private var renewalFailure: String {
@@ -119,7 +124,7 @@ struct HeldCommand {
 
   private func endRemains(of command: RunningCommand) {
     if !command.isStopping {
-      Terminal.complain(
+      monitor.warn(
         "\(words[0]) has exited; ending the processes that it left running (see --kill-after)")
     }
     command.terminate()

@@ -1,34 +1,39 @@
+package import AdminSupport
 internal import Certificates
-internal import ClusterAdmin
 internal import FoundationEssentials
 internal import Glibc
-internal import KeyValueClient
+package import KeyValueClient
 internal import NetworkTypes
 internal import Synchronization
 
 /// How this process encrypts what it asks a cluster, wherever the question begins: nodes name each
 /// other without saying so.
-enum Dialing {
+package enum Dialing {
   /// Nil: connections are plain.
   private static let encryption = Mutex<ClientCertificates?>(nil)
 
-  static var isEncrypted: Bool { encryption.withLock { $0 != nil } }
+  /// Whether connections are encrypted.
+  package static var isEncrypted: Bool { encryption.withLock { $0 != nil } }
 
-  static func encrypt(_ chosen: ClientCertificates) { encryption.withLock { $0 = chosen } }
+  /// Encrypts from now on.
+  package static func encrypt(_ chosen: ClientCertificates) { encryption.withLock { $0 = chosen } }
 
   /// What a benchmark needs, which has its own connections.
-  static var transport: Encryption { Encryption(following: { settings }) }
+  package static var transport: Encryption { Encryption(following: { settings }) }
 
   static var settings: ClientEncryption {
     encryption.withLock { $0 }?.current() ?? ClientEncryption()
   }
 
-  static let client = ClientFactory { endpoint, deadline in
-    KeyValueClient(ClientConfiguration(toward: [endpoint], deadline: deadline))
+  /// A client of one node.
+  package static func client(_ endpoint: Endpoint, within deadline: Duration) -> KeyValueClient {
+    KeyValueClient(
+      ClientConfiguration(
+        toward: [endpoint], deadline: deadline, replyTimeout: max(deadline, .seconds(2))))
   }
 
   /// The same endpoints, encrypted if this process encrypts.
-  static func secured(_ endpoints: [Endpoint]) -> [Endpoint] {
+  package static func secured(_ endpoints: [Endpoint]) -> [Endpoint] {
     guard isEncrypted else { return endpoints }
     return endpoints.map { endpoint in
       var copy = endpoint
@@ -38,21 +43,22 @@ enum Dialing {
   }
 
   /// Encrypts as the files say; does nothing without any.
-  static func encrypt(
+  package static func encrypt(
     authority: String?, certificate: String?, key: String?
   ) throws(CommandFailure) {
     guard authority != nil || certificate != nil || key != nil else { return }
     encrypt(try ClientCertificates(authority: authority, certificate: certificate, key: key))
   }
 
-  static func text(_ path: String) throws(CommandFailure) -> String {
-    var input = try TextInput(path)
+  /// The content of a PEM file.
+  package static func text(_ path: String) throws(CommandFailure) -> String {
+    var input = try TextInput(path, monitor: SilentMonitor())
     return String(decoding: try input.readAll(limit: 1 << 20), as: UTF8.self)
   }
 
   /// Encrypts as a node on this machine does, if one of these endpoints is its own: whoever may
   /// read its directory needs to say nothing.
-  static func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
+  package static func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
     guard !isEncrypted else { return }
     let inodes = sockets.filter { socket in
       endpoints.contains { endpoint in
@@ -69,7 +75,7 @@ enum Dialing {
   }
 
   /// The same for the node whose data is there, and which runs.
-  static func encrypt(asNodeIn data: String) {
+  package static func encrypt(asNodeIn data: String) {
     let folder = CertificateFolder(in: data)
     guard !isEncrypted, let modes = try? folder.applied().modes, modes.clients != .off,
       let found = try? ClientCertificates(of: folder, at: Date())
@@ -78,7 +84,7 @@ enum Dialing {
   }
 
   /// The same for a node that is about to start.
-  static func encrypt(asNodeWillIn data: String) throws(CommandFailure) {
+  package static func encrypt(asNodeWillIn data: String) throws(CommandFailure) {
     let folder = CertificateFolder(in: data)
     do {
       guard !isEncrypted, try folder.wanted().clients != .off else { return }
@@ -91,7 +97,7 @@ enum Dialing {
 
 extension ClientConfiguration {
   /// As this process encrypts.
-  init(
+  package init(
     toward endpoints: [Endpoint], deadline: Duration, replyTimeout: Duration = .seconds(2)
   ) {
     self.init(

@@ -2,7 +2,7 @@ internal import Glibc
 internal import Synchronization
 
 /// The signals that tell kvctl to stop, caught so that it can end its command and release its lock.
-enum StopSignals {
+package enum StopSignals {
   struct Received {
     let number: Int32
     /// Ctrl-C or Ctrl-\, which the terminal has sent to the command too.
@@ -14,7 +14,7 @@ enum StopSignals {
   private static let ignoresKeystrokes = Atomic<Bool>(false)
 
   /// From now on they are only recorded.
-  static func catchAll() {
+  package static func catchAll() {
     // Both must be initialised before a signal handler touches them.
     last.store(0, ordering: .relaxed)
     // This is how a script keeps Ctrl-C from its background jobs. kill(1) still counts.
