@@ -36,5 +36,6 @@ struct CoordinationTests {
     }
     #expect(tally.revisionsWatched > 0 && tally.watchesResumed > 0)
     #expect(tally.leasesEnded > 0 && tally.locks > 0)
+    #expect(tally.serviceLocks > 0 && tally.sessionUses > 0 && tally.leadersObserved > 0)
   }
 }

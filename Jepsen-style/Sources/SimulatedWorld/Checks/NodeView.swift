@@ -31,21 +31,21 @@ struct NodeView {
   let leaseReads: UInt64
   private let handedOut: LogIndex
 
-  init(_ replica: inout Replica) {
+  init(_ replica: inout Replica, nextDeadline: Instant) {
     // Stored properties where there are any: a computed one of another module is called with a
     // copy of the whole node.
-    term = replica.core.ballot.term
-    vote = replica.core.ballot.vote
-    commit = replica.core.commit
-    handedOut = replica.core.handedOut
-    applied = replica.store.appliedIndex
-    last = replica.core.log.last
-    base = replica.core.log.base
-    snapshot = replica.core.snapshot?.position
-    switch replica.core.role {
+    term = replica.state.core.ballot.term
+    vote = replica.state.core.ballot.vote
+    commit = replica.state.core.commit
+    handedOut = replica.state.core.handedOut
+    applied = replica.state.store.appliedIndex
+    last = replica.state.core.log.last
+    base = replica.state.core.log.base
+    snapshot = replica.state.core.snapshot?.position
+    switch replica.state.core.role {
     case .leader:
       isLeader = true
-      leader = replica.core.id
+      leader = replica.state.core.id
     case .follower(let follower):
       isLeader = false
       leader = follower.leader
@@ -54,11 +54,11 @@ struct NodeView {
       leader = nil
     }
     holdsAddress = replica.holdsAddress
-    nextDeadline = replica.nextDeadline
-    leaseFrom = replica.core.leaseFrom
+    self.nextDeadline = nextDeadline
+    leaseFrom = replica.state.core.leaseFrom
     leaseReads = replica.leaseReads
-    isFaulty = !replica.core.log.faulty.isEmpty
-    isSound = replica.core.stateIsSound
+    isFaulty = !replica.state.core.log.faulty.isEmpty
+    isSound = replica.state.core.stateIsSound
   }
 
   /// What holds at every turn after another (figure 3 of the paper, and the replica's own order).

@@ -9,7 +9,7 @@ extension World {
   func check(
     _ replica: inout Replica, _ old: NodeView, _ view: NodeView, _ effects: ReplicaEffects
   ) throws(Violation) {
-    let id = replica.core.id
+    let id = replica.state.core.id
     try view.check(after: old, of: id)
     try checkLog(&replica, effects.storage)
     if !effects.storage.isEmpty { try checkConfiguration(&replica, effects.storage) }
@@ -20,9 +20,11 @@ extension World {
     try checkMajorities(&replica, old, view)
     try checkBeginning(&replica, old, view)
     if view.applied > old.applied {
-      try oracle.applied(view.applied, hash: replica.store.stateHash, by: id)
+      try oracle.applied(view.applied, hash: replica.state.store.stateHash, by: id)
     }
-    if view.isLeader, !old.isLeader || view.term != old.term { try oracle.leads(replica.core) }
+    if view.isLeader, !old.isLeader || view.term != old.term {
+      try oracle.leads(replica.state.core)
+    }
     if view.holdsAddress, !old.holdsAddress { try checkHolder(&replica) }
     transcript.mix(view.term.number << 32 ^ view.commit.number << 8 ^ id.number)
     transcript.mix(
@@ -39,9 +41,9 @@ extension World {
     for case .log(let write) in jobs.reversed() {
       guard case .append(let entries) = write.change, let first = entries.first else { return }
       let previous = first.index.previous
-      if previous < replaced, let before = replica.core.log.term(at: previous) {
+      if previous < replaced, let before = replica.state.core.log.term(at: previous) {
         try oracle.saw(
-          entries, behind: LogPosition(term: before, index: previous), in: replica.core.id)
+          entries, behind: LogPosition(term: before, index: previous), in: replica.state.core.id)
       }
       replaced = min(replaced, first.index)
     }
@@ -54,9 +56,12 @@ extension World {
     var index = before.next
     while index <= commit {
       // What was compacted in the same turn came with a snapshot.
-      if let term = replica.core.log.term(at: index), index > replica.core.log.base.index {
+      if let term = replica.state.core.log.term(at: index),
+        index > replica.state.core.log.base.index
+      {
         try oracle.committed(
-          LogPosition(term: term, index: index), by: replica.core.id, in: replica.core.term)
+          LogPosition(term: term, index: index), by: replica.state.core.id,
+          in: replica.state.core.term)
       }
       index = index.next
     }
@@ -65,17 +70,19 @@ extension World {
 
   // Figure 8: copies of an older term's entry decide nothing (pitfall 1).
   private func checkCounting(_ replica: inout Replica) throws(Violation) {
-    let (id, term, commit) = (replica.core.id, replica.core.term, replica.core.commit)
-    guard replica.core.log.term(at: commit) == term else {
+    let (id, term, commit) = (
+      replica.state.core.id, replica.state.core.term, replica.state.core.commit
+    )
+    guard replica.state.core.log.term(at: commit) == term else {
       throw Violation("\(id) in \(term): a leader commits only its own term's entries by counting")
     }
   }
 
   // Whoever takes the address can serve at once (pitfall 63).
   private func checkHolder(_ replica: inout Replica) throws(Violation) {
-    let id = replica.core.id
-    guard case .leader(let leadership) = replica.core.role,
-      replica.store.appliedIndex >= leadership.termStart
+    let id = replica.state.core.id
+    guard case .leader(let leadership) = replica.state.core.role,
+      replica.state.store.appliedIndex >= leadership.termStart
     else { throw Violation("\(id) holds the address and cannot serve") }
   }
 
@@ -92,7 +99,9 @@ extension World {
   /// Every live node has the same state, and nothing acknowledged is missing from it.
   func convergence(of quorum: [SimulatedNode]) -> String? {
     let states = quorum.compactMap { node in
-      node.process.map { (node.id, $0.replica.store.appliedIndex, $0.replica.store.stateHash) }
+      node.process.map {
+        (node.id, $0.replica.state.store.appliedIndex, $0.replica.state.store.stateHash)
+      }
     }
     guard states.count == quorum.count, let first = states.first else { return "a node is down" }
     for state in states where state.1 != first.1 || state.2 != first.2 {

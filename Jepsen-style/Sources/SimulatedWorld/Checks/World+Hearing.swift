@@ -44,7 +44,7 @@ extension World {
   func checkContact(_ node: SimulatedNode, _ view: NodeView) throws(Violation) {
     // Silence lasts: to look at it now and then is enough.
     guard view.isLeader, tally.turns % 8 == 0,
-      let membership = node.process?.replica.core.membership
+      let membership = node.process?.replica.state.core.membership
     else { return }
     let local = node.clock.local(now)
     let since = node.hearing.decides(membership.voters + (membership.outgoing ?? []), at: local)

@@ -20,7 +20,7 @@ extension World {
     _ node: SimulatedNode, _ view: NodeView, _ from: Instant
   ) throws(Violation) {
     // As for reads: only committed configurations are looked at.
-    guard let core = node.process?.replica.core, let membership = core.membership,
+    guard let core = node.process?.replica.state.core, let membership = core.membership,
       let configured = core.configurations.effectiveIndex, configured <= view.commit
     else { return }
     for half in membership.halves {
@@ -35,7 +35,7 @@ extension World {
   /// count on their word for as long (pitfall 20).
   private func checkHeard(_ node: SimulatedNode, _ view: NodeView) throws(Violation) {
     // Whoever says for how long he heard nobody says it by another clock than the one it is for.
-    guard clocksKeepTheirBound, let core = node.process?.replica.core,
+    guard clocksKeepTheirBound, let core = node.process?.replica.state.core,
       case .leader(let leadership) = core.role, let membership = core.membership
     else { return }
     for half in membership.halves {

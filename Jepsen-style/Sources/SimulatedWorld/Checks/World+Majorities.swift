@@ -9,10 +9,10 @@ extension World {
   func checkMajorities(
     _ replica: inout Replica, _ old: NodeView, _ view: NodeView
   ) throws(Violation) {
-    let node = node(replica.core.id)
+    let node = node(replica.state.core.id)
     let before = node.process?.configuration
-    if before?.index != replica.core.configurations.effectiveIndex {
-      node.process?.configuration = Configuration(replica.core)
+    if before?.index != replica.state.core.configurations.effectiveIndex {
+      node.process?.configuration = Configuration(replica.state.core)
     }
     guard view.isLeader, let now = node.process?.configuration else { return }
     // The next one only when the one before is committed (dissertation §4.1; pitfalls 27 and 31).
@@ -65,11 +65,13 @@ extension World {
   /// history that was chosen (§7; pitfalls 24 and 32).
   func checkBeginning(_ replica: inout Replica, _ old: NodeView, _ view: NodeView) throws(Violation)
   {
-    let id = replica.core.id
+    let id = replica.state.core.id
     if view.base != old.base, !oracle.isChosen(view.base) {
       throw Violation("log matching: the log of \(id) begins behind \(view.base), not chosen")
     }
-    guard let snapshot = replica.core.snapshot, snapshot.position != old.snapshot else { return }
+    guard let snapshot = replica.state.core.snapshot, snapshot.position != old.snapshot else {
+      return
+    }
     guard oracle.isChosen(snapshot.position) else {
       throw Violation("\(id) has a snapshot of \(snapshot.position), which was never chosen")
     }
@@ -83,21 +85,21 @@ extension World {
   func checkConfiguration(
     _ replica: inout Replica, _ jobs: [StorageJob]
   ) throws(Violation) {
-    let id = replica.core.id
-    guard let index = replica.core.configurations.effectiveIndex else { return }
+    let id = replica.state.core.id
+    guard let index = replica.state.core.configurations.effectiveIndex else { return }
     for case .log(let write) in jobs {
       guard case .append(let entries) = write.change else { continue }
       for entry in entries where entry.isConfiguration && entry.index > index {
-        guard !replica.core.log.holds(entry.position) else {
+        guard !replica.state.core.log.holds(entry.position) else {
           throw Violation("configuration: \(id) has \(entry.position) and does not follow it")
         }
       }
     }
-    guard index > replica.core.snapshot?.position.index ?? .zero,
-      index > replica.core.log.base.index,
+    guard index > replica.state.core.snapshot?.position.index ?? .zero,
+      index > replica.state.core.log.base.index,
       node(id).process?.damagedSnapshots.contains(index) == false
     else { return }
-    switch replica.core.log.slot(at: index) {
+    switch replica.state.core.log.slot(at: index) {
     case .entry(let entry)? where entry.isConfiguration: break
     case .onDisk?: break
     case .entry?, .faulty?, nil:

@@ -9,27 +9,19 @@ internal import Replica
 extension World {
   /// A leader answers a linearizable read once a majority has answered a round of its own term that
   /// left after the read arrived (§6.4, pitfall 17). A round that left in the same turn will do.
-  func checkReads(
-    _ effects: ReplicaEffects, by node: SimulatedNode, _ view: NodeView
-  ) throws(Violation) {
+  func checkRead(of client: Int, _ attempt: UInt64, by node: SimulatedNode) throws(Violation) {
     // The voters of before have proved the round of a read that is answered in the very turn in
     // which a new configuration comes into force: only committed ones are looked at.
-    guard view.isLeader,
-      let configured = node.process?.replica.core.configurations.effectiveIndex,
-      configured <= view.commit
+    guard let view = node.process?.view, view.isLeader, !clients[client].trustsLeases,
+      clients[client].attempt == attempt, let asked = clients[client].askedLeader,
+      asked.term == view.term,
+      let configured = node.process?.replica.state.core.configurations.effectiveIndex,
+      configured <= view.commit, let membership = node.process?.replica.state.core.membership
     else { return }
-    for answer in effects.answers where !Wish.isOperators(answer.tag) {
-      let client = Int(answer.tag >> 40)
-      guard case .range = answer.reply.body, !clients[client].trustsLeases,
-        clients[client].attempt == answer.tag & 0xff_ffff_ffff,
-        let asked = clients[client].askedLeader, asked.term == view.term,
-        let membership = node.process?.replica.core.membership
-      else { continue }
-      for half in [membership.voters] + (membership.outgoing.map { [$0] } ?? []) {
-        guard let proof = node.hearing.newestProof(by: half, for: node.id) else { continue }
-        guard proof >= asked.at else {
-          throw Violation("\(node.id) in \(view.term) answers a read that no later round proves")
-        }
+    for half in [membership.voters] + (membership.outgoing.map { [$0] } ?? []) {
+      guard let proof = node.hearing.newestProof(by: half, for: node.id) else { continue }
+      guard proof >= asked.at else {
+        throw Violation("\(node.id) in \(view.term) answers a read that no later round proves")
       }
     }
   }
@@ -52,7 +44,7 @@ extension World {
     guard swarm.leaseReads != .none, clocksKeepTheirBound else { return }
     for other in nodes {
       guard let process = other.process, process.view.isLeader, process.view.term < view.term,
-        let until = process.replica.core.leaseReadsUntil, other.clock.local(now) < until
+        let until = process.replica.state.core.leaseReadsUntil, other.clock.local(now) < until
       else { continue }
       throw Violation("\(node.id) leads \(view.term), and \(other.id) may still read from a lease")
     }

@@ -41,6 +41,5 @@ struct Watcher {
 
   /// Names this connection.
   var tag: UInt64 { Self.mark | UInt64(index) << 40 | connection }
-  static func isWatcher(_ tag: UInt64) -> Bool { tag & mark != 0 && tag < 1 << 63 }
   static func index(_ tag: UInt64) -> Int { Int((tag & ~mark) >> 40) }
 }

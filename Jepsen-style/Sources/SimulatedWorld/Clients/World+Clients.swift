@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import Determinism
 internal import Faults
 internal import Histories
@@ -101,19 +102,43 @@ extension World {
     if clients[client].attempt == attempt, let view = node.process?.view {
       clients[client].askedLeader = view.isLeader ? (view.term, now) : nil
     }
-    let tag = UInt64(client) << 40 | attempt
-    guard case .awaitChange = call.request else { return offer(.call(call, tag: tag), to: node) }
-    offer(.subscribe(call, tag: tag), to: node)
-    offer(.wantsNews(tag: tag), to: node)
+    let timeout = TimeSpan.milliseconds(UInt64(call.timeoutMilliseconds))
+    let connection = UInt64(client) << 40 | attempt
+    let isWait = if case .awaitChange = call.request { true } else { false }
+    guard let services = node.process?.services,
+      let context = services.open(isWait ? connection : nil, as: call.caller, timeout: timeout)
+    else { return }
+    guard isWait else {
+      return context.submit(call.request) { [unowned self, unowned node] reply in
+        context.end()
+        checking { () throws(Violation) in try checkResponse(reply, to: client, attempt, by: node) }
+        answered(client, attempt, reply, by: node)
+      }
+    }
+    WatchSubscription(call.request, .init(duration: timeout), in: context).next {
+      [unowned self, unowned node, unowned services] news in
+      services.hangUp(connection)
+      if case .reply(let reply) = news { answered(client, attempt, reply, by: node) }
+    }
   }
 
-  func answered(_ answer: Answer, by node: SimulatedNode) {
-    guard !Wish.isOperators(answer.tag) else { return heard(answer) }
-    answered(answer.tag, answer.reply, by: node)
+  private func checkResponse(
+    _ reply: ClientReply, to client: Int, _ attempt: UInt64, by node: SimulatedNode
+  ) throws(Violation) {
+    if case .range = reply.body { try checkRead(of: client, attempt, by: node) }
+    guard node.place == 0, case .written(let result) = reply.body, case .put = result.outcome else {
+      return
+    }
+    let event = node.process?.services.takeAudited()
+    guard event?.outcome == "done", event?.user == caller(of: client)?.name else {
+      throw Violation(
+        "audit: \(node.id) acknowledges a put, and records \(event, default: "nothing")")
+    }
   }
 
-  func answered(_ tag: UInt64, _ reply: ClientReply, by node: SimulatedNode) {
-    let (client, attempt) = (Int(tag >> 40), tag & 0xff_ffff_ffff)
+  private func answered(
+    _ client: Int, _ attempt: UInt64, _ reply: ClientReply, by node: SimulatedNode
+  ) {
     // An answer in five hundred is lost with its connection.
     if isSafetyPhase, swarm.faultEvery != nil, clientDice.chance(1, in: 500) {
       tally.faults.add(.lostReply)

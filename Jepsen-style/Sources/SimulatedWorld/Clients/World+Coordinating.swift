@@ -31,7 +31,7 @@ extension World {
 
   private func newLeaseID() -> LeaseID { LeaseID(1 << 52 | clientDice.next() >> 12) }
 
-  private func timeToLive() -> UInt64 { [1000, 1500, 3000].pick(&clientDice) }
+  func timeToLive() -> UInt64 { [1000, 1500, 3000].pick(&clientDice) }
 
   private func put(_ value: UInt64, lease: LeaseID? = nil) -> Put {
     let key = Array("y\(clientDice.below(6))".utf8)[...]
@@ -175,7 +175,7 @@ extension World {
     }
   }
 
-  private func notePromise(
+  func notePromise(
     _ command: Command, _ result: CommandResult, since sent: Instant
   ) throws(Violation) {
     switch (command.operation, result.outcome) {
@@ -204,9 +204,9 @@ extension World {
     while let next = oracle.book.store.leases.values.map(deadline).min() {
       try run(until: next)
       // By now the leader has said it; on slow disks other entries may still stand before that.
-      let (due, said) = (now, leader.process?.replica.core.log.last.index ?? .zero)
+      let (due, said) = (now, leader.process?.replica.state.core.log.last.index ?? .zero)
       try run(until: now + .seconds(10)) {
-        leader.process?.replica.store.appliedIndex ?? said >= said
+        leader.process?.replica.state.store.appliedIndex ?? said >= said
       }
       guard self.leader === leader, leader.process?.view.term == term else { return }
       if let late = oracle.book.store.leases.first(where: { deadline($0.value) <= due }) {

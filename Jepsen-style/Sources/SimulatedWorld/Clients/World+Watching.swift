@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClientServices
 internal import Determinism
 internal import Faults
 internal import RaftTypes
@@ -14,8 +15,8 @@ extension World {
 
   func connect(_ index: Int, _ connection: UInt64) {
     guard watchers[index].connection == connection else { return }
-    if let old = watchers[index].place, nodes[old].pausedUntil == nil {
-      offer(.unsubscribe(tag: watchers[index].tag), to: nodes[old])
+    if let old = watchers[index].place {
+      schedule(.hangUp(old, connection: watchers[index].tag), in: .zero)
     }
     watchers[index].connection += 1
     watchers[index].place = nil
@@ -31,27 +32,24 @@ extension World {
     query.from = watchers[index].asked.map { Revision($0) }
     let tag = watchers[index].tag
     note("w\(index)", "follows \(node.id) from \(query.from?.number ?? 0) on")
-    let call = ClientCall(.watch(query), timeoutMilliseconds: .max, caller: trusted)
-    offer(.subscribe(call, tag: tag), to: node)
-    offer(.wantsNews(tag: tag), to: node)
+    if let services = node.process?.services,
+      let context = services.open(tag, as: trusted, timeout: swarm.clientTimeout)
+    {
+      let options = WatchSubscription.Options(waitsForLeader: index % 2 == 1)
+      services.watches[tag] = WatchSubscription(.watch(query), options, in: context)
+    }
+    pullEvent(tag, at: node)
     move(index, in: clientDice.span(from: .zero, to: .seconds(4)))
   }
 
-  /// A node tells somebody who follows it.
-  func told(_ news: WatchNews, by node: SimulatedNode) {
-    guard Watcher.isWatcher(news.tag) else {
-      // A client that waits for one change.
-      offer(.unsubscribe(tag: news.tag), to: node)
-      if case .reply(let reply) = news.body { answered(news.tag, reply, by: node) }
-      return
+  func pullEvent(_ tag: UInt64, at node: SimulatedNode) {
+    node.process?.services.watches[tag]?.next { [unowned self, place = node.place] news in
+      // In order, as on any connection.
+      schedule(.watcherHears(tag: tag, from: place, news), in: .microseconds(300))
     }
-    // In order, as on any connection.
-    schedule(.watcherHears(tag: news.tag, from: node.place, news.body), in: .microseconds(300))
   }
 
-  func watcherHears(
-    _ tag: UInt64, from place: Int, _ body: WatchNews.Body
-  ) throws(Violation) {
+  func watcherHears(_ tag: UInt64, from place: Int, _ body: News) throws(Violation) {
     let index = Watcher.index(tag)
     guard watchers[index].tag == tag else { return }
     switch body {

@@ -129,6 +129,7 @@ final class NodeProcess {
   var replica: Replica
   let storage: StorageUnit
   let snapshots: SnapshotUnit
+  let services: NodeServices
   /// What is being done beside the log for it.
   var spareOrder: SpareOrder?
   var inputs: [ReplicaInput] = []
@@ -150,11 +151,16 @@ final class NodeProcess {
   /// What others denied to it, and what of its log is void therefore.
   var denials = Denials()
 
-  init(_ replica: Replica, _ storage: StorageUnit, _ snapshots: SnapshotUnit) {
+  init(
+    _ replica: Replica, _ storage: StorageUnit, _ snapshots: SnapshotUnit, _ services: NodeServices
+  ) {
     var replica = replica
-    view = NodeView(&replica)
+    view = NodeView(&replica, nextDeadline: Instant(nanoseconds: 0))
     self.replica = replica
     self.storage = storage
     self.snapshots = snapshots
+    self.services = services
   }
+
+  deinit { services.shutDown() }
 }

@@ -45,7 +45,7 @@ extension World {
   }
 
   private func canGoBack(_ node: SimulatedNode) -> Bool {
-    guard let leader, leader !== node, let core = leader.process?.replica.core,
+    guard let leader, leader !== node, let core = leader.process?.replica.state.core,
       case .leader(let leadership) = core.role, leadership.termStart <= oracle.end,
       let membership = core.membership, possibleMemberships() == [membership],
       !membership.isJoint, membership.isVoter(node.id), membership.voters.count > 2,
@@ -68,7 +68,7 @@ extension World {
 extension SimulatedNode {
   /// Of one that is down it is assumed.
   fileprivate var takesItselfForVoter: Bool {
-    guard let core = process?.replica.core else { return hasKnownMembers }
+    guard let core = process?.replica.state.core else { return hasKnownMembers }
     return [core.membership, core.configurations.at(core.commit)].contains {
       $0?.isVoter(id) == true
     }

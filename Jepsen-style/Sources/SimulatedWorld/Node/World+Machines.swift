@@ -25,7 +25,7 @@ extension World {
         settings: replicaSettings(node), recovered: Recovered(recovery), store: store,
         seed: diskDice.next(), at: node.clock.local(now)),
       StorageUnit(log, ballot: node.ballot, durable: DurableLog(recovery)),
-      SnapshotUnit(node.disk, chunkBytes: swarm.chunkBytes))
+      SnapshotUnit(node.disk, chunkBytes: swarm.chunkBytes), NodeServices(of: node, in: self))
     process.damagedSnapshots = recovery.damaged.map(\.index)
     node.process = process
     note("\(node.id)", "starts: \(node.ballot), log \(log.last), \(recovery.notes)")

@@ -59,7 +59,13 @@ enum Event {
   case watcherMoves(Int, connection: UInt64)
   /// It has taken what it heard, and wants more.
   case watcherAsks(Int, tag: UInt64)
-  case watcherHears(tag: UInt64, from: Int, WatchNews.Body)
+  case watcherHears(tag: UInt64, from: Int, News)
+  /// A node notices that a client has closed its connection.
+  case hangUp(Int, connection: UInt64)
+  case serviceTimer(Int, life: Int, UInt64)
+  /// An application is done with that attempt, or gives up on it.
+  case applicationWakes(Int, attempt: UInt64)
+  case applicationRequest(Int, attempt: UInt64, to: Int, Application.Request)
 
   /// For the transcript's hash.
   var code: UInt64 {
@@ -95,6 +101,10 @@ enum Event {
     case .serviceHappens: 29
     case .holdReleased: 30
     case .operator: 31
+    case .hangUp: 32
+    case .serviceTimer: 33
+    case .applicationWakes: 34
+    case .applicationRequest: 35
     }
   }
 
@@ -106,11 +116,12 @@ enum Event {
       .spareMade(let place, _, _), .snapshotDone(let place, _, _), .scanDone(let place, _, _),
       .memoryReturns(let place, _), .request(_, _, let place, _), .watcherAsks(let place, _),
       .lastWill(_, let place, _, _), .serviceHappens(let place, _, _, _),
-      .holdReleased(_, let place, _, _):
+      .holdReleased(_, let place, _, _), .hangUp(let place, _), .serviceTimer(let place, _, _),
+      .applicationRequest(_, _, let place, _):
       place
     case .linkBreaks, .dial, .unclog, .start, .freeze, .resume, .spaceReturns, .honesty, .fault,
       .upgrade, .watcherMoves, .watcherHears, .clientWakes, .reply, .silence, .addressOpens,
-      .serviceDeed, .operator:
+      .serviceDeed, .operator, .applicationWakes:
       nil
     }
   }

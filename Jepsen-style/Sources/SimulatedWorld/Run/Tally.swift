@@ -44,6 +44,10 @@ public struct Tally: Hashable, Sendable, Codable {
   public var locks = 0
   public var revisionsWatched = 0
   public var watchesResumed = 0
+  /// What applications got from the services: locks, uses of web sessions, and reports of a leader.
+  public var serviceLocks = 0
+  public var sessionUses = 0
+  public var leadersObserved = 0
   /// Virtual time, in nanoseconds.
   public var simulated: UInt64 = 0
 
@@ -80,6 +84,9 @@ public struct Tally: Hashable, Sendable, Codable {
     a.locks += b.locks
     a.revisionsWatched += b.revisionsWatched
     a.watchesResumed += b.watchesResumed
+    a.serviceLocks += b.serviceLocks
+    a.sessionUses += b.sessionUses
+    a.leadersObserved += b.leadersObserved
     a.simulated += b.simulated
   }
 }

@@ -55,6 +55,12 @@ extension World {
       try self.run(until: end) { self.areWatchersInStep }
       return self.areWatchersInStep
     }
+    try demand("a request leaves something behind", of: &quorum) { (some, end) throws(Violation) in
+      // Those of the last clients may still be waiting.
+      try self.run(until: end + Self.linger) { self.leftovers(at: some) == nil }
+      if let leftovers = self.leftovers(at: some) { self.note("!!", leftovers) }
+      return self.leftovers(at: some) == nil
+    }
     try outliveLeases()
     try readEverything(probe, quorum)
     try judge()

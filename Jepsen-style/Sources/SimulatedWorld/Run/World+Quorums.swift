@@ -12,7 +12,7 @@ struct Configuration {
 
 extension Configuration {
   /// What a process has in force; nil when it knows none.
-  init?(_ process: NodeProcess) { self.init(process.replica.core) }
+  init?(_ process: NodeProcess) { self.init(process.replica.state.core) }
 
   init?(_ core: RaftNode) {
     guard let membership = core.membership, let index = core.configurations.effectiveIndex else {
@@ -40,7 +40,7 @@ extension World {
 
   /// The configuration of whoever leads, else of the longest log.
   var membership: Membership? {
-    (leader ?? nodes.filter(\.isUp).max { $0.end < $1.end })?.process?.replica.core.membership
+    (leader ?? nodes.filter(\.isUp).max { $0.end < $1.end })?.process?.replica.state.core.membership
   }
 
   /// One node in a line, for a person who wonders why it does nothing.
@@ -50,7 +50,7 @@ extension World {
       return "\(node.id) is down, disk \(node.incarnation) is \(trouble)"
     }
     let view = process.view
-    let core = process.replica.core
+    let core = process.replica.state.core
     let leader = core.leader.map { "\($0)" } ?? "nobody"
     let members = core.membership.map { "\($0.voters) from \($0.outgoing ?? [])" } ?? "unknown"
     return "\(node.id) disk \(node.incarnation), \(core.ballot), leader \(leader), "
@@ -102,12 +102,12 @@ extension World {
       guard let process = candidate.process else { return false }
       if process.view.isLeader, !process.replica.isStopping { return true }
       guard !process.view.isFaulty, process.view.isSound,
-        let membership = process.replica.core.membership,
+        let membership = process.replica.state.core.membership,
         membership.isVoter(candidate.id), trusts(membership, candidate)
       else { return false }
       let voters = quorum.filter { voter in
         guard let other = voter.process else { return false }
-        return other.view.last <= process.view.last && other.replica.core.membership != nil
+        return other.view.last <= process.view.last && other.replica.state.core.membership != nil
       }
       return isQuorum(voters, of: membership)
     }

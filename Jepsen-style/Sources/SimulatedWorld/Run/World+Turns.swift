@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
 internal import RaftCore
@@ -30,11 +31,10 @@ extension World {
     let effects = try step(&process.replica, node, inputs, process)
     process.denials.note(inputs, old)
     try process.denials.check(old, process.view, effects.storage, of: node.id) {
-      process.replica.core.configurations.at($0)
+      process.replica.state.core.configurations.at($0)
     }
     hear(inputs, at: node, process.view)
     try checkContact(node, process.view)
-    try checkReads(effects, by: node, process.view)
     try checkLeaseReads(node, old, process.view)
     try checkLeases(node, old, process.view)
     try checkMemory(node, effects.storage)
@@ -48,15 +48,15 @@ extension World {
     _ process: NodeProcess
   ) throws(Violation) -> ReplicaEffects {
     // The old state is kept, and with it a copy of the log, only now and then.
-    let before = tally.turns % 64 == 0 ? replica.core : nil
+    let before = tally.turns % 64 == 0 ? replica.state.core : nil
     let effects = replica.step(
       inputs, at: node.clock.local(now), wallClock: node.clock.wall(now))
     let old = process.view
-    process.view = NodeView(&replica)
+    process.view = NodeView(&replica, nextDeadline: effects.nextDeadline)
     if let before {
       do throws(BrokenInvariant) {
-        try replica.core.checkTransition(from: before)
-        try replica.core.checkInvariants()
+        try replica.state.core.checkTransition(from: before)
+        try replica.state.core.checkInvariants()
       } catch {
         throw Violation(error.description)
       }
@@ -64,6 +64,9 @@ extension World {
     try check(&replica, old, process.view, effects)
     return effects
   }
+
+  // `inout` only so that it is not copied.
+  private static func stamp(of replica: inout Replica) -> ReplyStamp { replica.ownStamp }
 
   private func honour(
     _ effects: ReplicaEffects, _ node: SimulatedNode, _ process: NodeProcess
@@ -81,8 +84,13 @@ extension World {
       try checkName(node, outbound.frame)
       send(outbound, from: node)
     }
-    for answer in effects.answers { answered(answer, by: node) }
-    for news in effects.news { told(news, by: node) }
+    let services = process.services
+    services.port.update(Self.stamp(of: &process.replica), leader: process.view.leader)
+    if let rights = effects.rights { services.follow(rights) }
+    for answer in effects.answers {
+      if Wish.isOperators(answer.tag) { heard(answer) } else { services.port.receive(answer) }
+    }
+    for news in effects.news { services.port.receive(news) }
     for job in effects.snapshots {
       if let lane = process.snapshots.submit(job) { beginSnapshot(node, lane) }
     }

@@ -13,7 +13,7 @@ internal import WriteAheadLog
 /// virtual time.
 ///
 /// Everything that happens is an `Event` of the agenda; chance comes from dice that one seed made.
-/// Replica, log, store and protocol are those of production.
+/// Services, replica, log, store and protocol are those of production.
 final class World {
   let swarm: Swarm
   var reduction = Reduction()
@@ -29,6 +29,9 @@ final class World {
   let nodes: [SimulatedNode]
   var clients: [SimulatedClient] = []
   var watchers: [Watcher] = []
+  var applications: [Application] = []
+  /// Found inside a callback of the services, which cannot throw.
+  private var violation: Violation?
   var leases: LeasePromises
   var faults: FaultSource
   var oracle = Oracle()
@@ -141,6 +144,7 @@ final class World {
       watchers.append(Watcher(index, &clientDice))
       move(index, in: clientDice.span(from: .zero, to: .seconds(1)))
     }
+    addApplications()
     if let pause = faults.pause() { agenda.add(.fault, at: now + pause) }
     if swarm.services > 0 { schedule(.operator, in: .milliseconds(500)) }
     if swarm.levels == .raised { schedule(.upgrade, in: upgradePause) }
@@ -171,12 +175,17 @@ final class World {
       guard let (time, event) = agenda.pop() else { return }
       now = time
       try happen(event)
-      if agenda.next != now {
-        try turnAll()
-        if isDone() { return }
-      }
+      let isLast = agenda.next != now
+      if isLast { try turnAll() }
+      if let violation { throw violation }
+      if isLast, isDone() { return }
     }
     now = max(now, end)
+  }
+
+  /// Runs a check where no error can be thrown; a violation ends the run after the current event.
+  func checking(_ check: () throws(Violation) -> Void) {
+    do throws(Violation) { try check() } catch { violation = violation ?? error }
   }
 
   func schedule(_ event: Event, in span: TimeSpan) { agenda.add(event, at: now + span) }
@@ -233,7 +242,13 @@ final class World {
       try replied(client, attempt, from: place, reply)
     case .silence(let client, let attempt): try silence(client, attempt)
     case .watcherMoves(let index, let connection): connect(index, connection)
-    case .watcherAsks(let place, let tag): offer(.wantsNews(tag: tag), to: nodes[place])
+    case .watcherAsks(let place, let tag): pullEvent(tag, at: nodes[place])
+    case .hangUp(let place, let connection): nodes[place].process?.services.hangUp(connection)
+    case .serviceTimer(let place, let life, let timer):
+      if nodes[place].life == life { nodes[place].process?.services.fire(timer) }
+    case .applicationWakes(let index, let attempt): applicationWakes(index, after: attempt)
+    case .applicationRequest(let index, let attempt, let place, let request):
+      serve(request, of: index, attempt, at: nodes[place])
     case .watcherHears(let tag, let place, let body): try watcherHears(tag, from: place, body)
     }
   }

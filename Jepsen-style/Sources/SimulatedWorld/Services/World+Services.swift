@@ -140,7 +140,7 @@ extension World {
   /// Somebody defines what is missing; later services fail and recover, and addresses are moved.
   func operate() {
     schedule(.operator, in: clientDice.span(from: .milliseconds(50), to: .seconds(1)))
-    guard let leader, let table = leader.process?.replica.store.services else { return }
+    guard let leader, let table = leader.process?.replica.state.store.services else { return }
     let missing = services.filter { table.entries[$0.address] == nil }
     guard missing.isEmpty, isSafetyPhase else {
       for service in missing { change(.define(service)) }
@@ -187,11 +187,11 @@ extension World {
   /// nodes.
   var areServicesSettled: Bool {
     guard swarm.services > 0 else { return true }
-    guard let table = leader?.process?.replica.store.services, table.drained.isEmpty else {
+    guard let table = leader?.process?.replica.state.store.services, table.drained.isEmpty else {
       return false
     }
     // The leader may have decided a move that is not applied yet.
-    guard leader?.process?.replica.core.log.last.index == leader?.process?.view.applied else {
+    guard leader?.process?.replica.state.core.log.last.index == leader?.process?.view.applied else {
       return false
     }
     let isCrowded = nodes.count { canServe($0.id) } < 2
@@ -224,7 +224,7 @@ extension World {
   }
 
   func noteServices() {
-    guard let table = leader?.process?.replica.store.services else { return }
+    guard let table = leader?.process?.replica.state.store.services else { return }
     for entry in table.entries.values {
       let address = entry.service.address
       let holders = serviceSegment.holders(of: address, at: now).map { nodes[$0].id }
@@ -249,10 +249,10 @@ extension World {
   /// Nothing happens any more but that a check flaps, so nothing moves.
   func checkServicesStay() throws(Violation) {
     guard swarm.services > 0, let leader, let term = leader.process?.view.term else { return }
-    let before = leader.process?.replica.store.services.entries.values.map(\.hold?.number)
+    let before = leader.process?.replica.state.store.services.entries.values.map(\.hold?.number)
     try flapChecks(at: leader)
     guard self.leader === leader, leader.process?.view.term == term else { return }
-    let after = leader.process?.replica.store.services.entries.values.map(\.hold?.number)
+    let after = leader.process?.replica.state.store.services.entries.values.map(\.hold?.number)
     guard before == after else {
       throw Violation("service addresses move although nothing happens")
     }

@@ -1,0 +1,128 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import ClientServices
+internal import Determinism
+internal import KeyValueStore
+internal import RaftTypes
+internal import Replica
+
+/// The production services of one simulated process, on its clock and in front of its replica.
+final class NodeServices: ServiceEnvironment, AuditSink {
+  let port: ReplicaPort
+  private var lastAudited: AuditEvent?
+  /// Requests that last until their client hangs up, by connection.
+  private var connections: [UInt64: RequestContext] = [:]
+  var watches: [UInt64: WatchSubscription] = [:]
+  private var timers: [UInt64: () -> Void] = [:]
+  private var lastTimer: UInt64 = 0
+  private var layers: (direct: Services, inspected: Services)?
+  private let authenticator = NameAuthenticator()
+  private unowned let world: World
+  private unowned let node: SimulatedNode
+
+  init(of node: SimulatedNode, in world: World) {
+    (self.node, self.world) = (node, world)
+    port = ReplicaPort(node: node.id)
+    port.send = { [unowned world, unowned node] in world.offer($0, to: node) }
+    let inspected = Services(port: InspectedPort(port, world), environment: self)
+    inspected.authenticator = authenticator
+    let direct = Services(port: port, environment: self)
+    // One node in each cluster, because every audited write is decoded.
+    if node.place == 0 { direct.audit = self }
+    layers = (direct, inspected)
+  }
+
+  /// Breaks the reference cycles of open requests, without any effect on the run.
+  func shutDown() {
+    port.send = { _ in }
+    let layers = layers.take()
+    for context in connections.values { context.end() }
+    (connections, watches, timers) = ([:], [:], [:])
+    layers?.direct.audit = nil
+    port.abandonAll()
+  }
+
+  var openContexts: Int { layers.map { $0.direct.openContexts + $0.inspected.openContexts } ?? 0 }
+
+  func follow(_ rights: RightsTable) {
+    authenticator.update(rights)
+    layers?.inspected.requiresAuthentication = rights.isEnabled
+  }
+
+  /// - Parameters:
+  ///   - connection: names it for `hangUp`; nil if it ends with its response.
+  ///   - inspected: for a request whose client never sees the responses to its single calls.
+  func open(
+    _ connection: UInt64?, as caller: Caller?, timeout: TimeSpan, inspected: Bool = false
+  ) -> RequestContext? {
+    guard let services = inspected ? layers?.inspected : layers?.direct else { return nil }
+    let context = RequestContext(services, caller: caller, timeout: timeout)
+    if let connection { connections[connection] = context }
+    return context
+  }
+
+  func hangUp(_ connection: UInt64) {
+    watches[connection] = nil
+    connections.removeValue(forKey: connection)?.end()
+  }
+
+  func fire(_ timer: UInt64) { timers.removeValue(forKey: timer)?() }
+
+  func record(_ event: AuditEvent) { lastAudited = event }
+
+  func takeAudited() -> AuditEvent? { lastAudited.take() }
+
+  // MARK: ServiceEnvironment
+
+  var now: Instant { layers == nil ? Instant(nanoseconds: 0) : node.clock.local(world.now) }
+
+  func schedule(after delay: TimeSpan, _ body: @escaping () -> Void) -> () -> Void {
+    guard layers != nil else { return {} }
+    lastTimer += 1
+    timers[lastTimer] = body
+    world.agenda.add(
+      .serviceTimer(node.place, life: node.life, lastTimer), at: node.clock.world(now + delay))
+    return { [weak self, timer = lastTimer] in self?.timers[timer] = nil }
+  }
+
+  func randomNumber() -> UInt64 { world.clientDice.next() }
+}
+
+/// Takes the name in a certificate for a user, if the node knows that user.
+private final class NameAuthenticator: Authenticator {
+  private var rights: RightsTable?
+  private(set) var generation: UInt64 = 0
+
+  func update(_ rights: RightsTable) {
+    self.rights = rights
+    generation += 1
+  }
+
+  func identify(
+    _ credential: Credential, isWanted: @escaping () -> Bool,
+    _ completion: @escaping Completion<Caller>
+  ) {
+    guard let name = claimedUser(in: credential), hasUser(name) else {
+      return completion(.failure(ClientError(.notSignedIn)))
+    }
+    completion(.success(.user(name, password: 0)))
+  }
+
+  func logIn(
+    _ user: String, password: Bytes, isWanted: @escaping () -> Bool,
+    _ completion: @escaping Completion<AccessToken>
+  ) { preconditionFailure("simulated clients have no passwords") }
+
+  func hash(
+    _ password: Bytes, isWanted: @escaping () -> Bool,
+    _ completion: @escaping Completion<PasswordRecord>
+  ) { preconditionFailure("simulated clients have no passwords") }
+
+  func isRoot(_ caller: Caller) -> Bool { rights?.isRoot(caller) ?? false }
+
+  func hasUser(_ name: String) -> Bool { rights?.entry(of: name) != nil }
+
+  func claimedUser(in credential: Credential) -> String? {
+    if case .certificate(let name) = credential { name } else { nil }
+  }
+}
