@@ -52,6 +52,9 @@ struct LiveCommand: AsyncParsableCommand {
   @Flag(help: "Every workload under each nemesis alone and under all together, a run each.")
   var matrix = false
 
+  @Flag(help: "Run without TLS and authentication.")
+  var insecure = false
+
   func validate() throws {
     guard nodes == 3 || nodes == 5 else { throw ValidationError("--nodes takes 3 or 5") }
     guard (8...7200).contains(seconds) else {
@@ -66,7 +69,7 @@ struct LiveCommand: AsyncParsableCommand {
       let plan = try LivePlan(
         workloads: workload, nemeses: nemesis, matrix: matrix, seconds: seconds, nodes: nodes,
         seed: seed ?? .random(in: 1...999_999), network: network, folder: folder,
-        otherKvnode: otherKvnode)
+        otherKvnode: otherKvnode, isInsecure: insecure)
       throw ExitCode(try await plan.run { Self.tell($0) }.rawValue)
     } catch let code as ExitCode {
       throw code

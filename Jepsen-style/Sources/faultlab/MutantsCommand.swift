@@ -6,7 +6,8 @@ import Mutants
 struct MutantsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "mutants",
-    abstract: "Builds a copy of the product with every mutant in it and hunts each with seeds.",
+    abstract:
+      "Builds a copy of the product with every mutant in it and runs seeds or a test for each.",
     discussion: """
       The product as it is must come out clean, every mutant must be killed, else the exit status is
       1. Jepsen-style/Mutants/README.md says how one is written.
@@ -29,39 +30,34 @@ struct MutantsCommand: ParsableCommand {
     let known = shelf.mutants.map(\.name)
     for name in names where !known.contains(name) { throw ValidationError("no mutant \(name)") }
     let begun = ContinuousClock.now
-    let copy = MutatedPackage(shelf, in: folder)
-    try copy.build()
-    print("\(known.count) mutants built in \(begun.duration(to: .now).components.seconds) s")
-    try hunt(nil, copy.program, shelf)
-    let killed = try hunt(names.isEmpty ? known : names, copy.program, shelf)
-    print("in \(begun.duration(to: .now).components.seconds) s")
-    if !killed { throw ExitCode(1) }
+    let chosen = zip(1..., shelf.mutants).filter { names.isEmpty || names.contains($1.name) }
+    var summary = HuntSummary()
+    try simulate(chosen.filter { $1.test == nil }, shelf, &summary)
+    try test(chosen.filter { $1.test != nil }, shelf, &summary)
+    print("\(summary), in \(begun.duration(to: .now).components.seconds) s")
+    if !summary.isComplete { throw ExitCode(1) }
   }
 
-  /// - Parameter names: nil: the product as it is.
-  @discardableResult
-  private func hunt(
-    _ names: [String]?, _ program: String, _ shelf: MutantShelf
-  ) throws -> Bool {
-    var chosen: [(number: Int, mutant: Mutant?)] = []
-    for (place, mutant) in shelf.mutants.enumerated() where names?.contains(mutant.name) == true {
-      chosen.append((place + 1, mutant))
+  private func simulate(
+    _ mutants: [(Int, Mutant)], _ shelf: MutantShelf, _ summary: inout HuntSummary
+  ) throws {
+    guard !mutants.isEmpty else { return }
+    let program = try MutatedPackage(shelf, in: folder).buildSimulator()
+    var control = HuntingParty(program: program, [(0, nil)], seeds: min(seeds, Self.cleanSeeds))
+    if let hunt = try control.next(), hunt.ending.isKill {
+      print("the product itself fails: \(hunt.replay)    # \(hunt.ending.text)")
+      throw ExitCode(1)
     }
-    if names == nil { chosen = [(0, nil)] }
-    var party = HuntingParty(
-      program: program, chosen, seeds: names == nil ? min(seeds, Self.cleanSeeds) : seeds)
-    var summary = HuntSummary()
-    while let hunt = try party.next() {
-      if names == nil, hunt.ending.isKill {
-        print("the product itself fails: \(hunt.replay)    # \(hunt.ending.text)")
-        throw ExitCode(1)
-      }
-      if names != nil { print(summary.add(hunt, shelf)) }
-      // A line is read while the next hunt goes on.
-      fflush(nil)
-    }
-    if names != nil { print(summary) }
-    return summary.isComplete
+    var party = HuntingParty(program: program, mutants.map { ($0, $1) }, seeds: seeds)
+    while let hunt = try party.next() { summary.report(hunt, shelf) }
+  }
+
+  private func test(
+    _ mutants: [(Int, Mutant)], _ shelf: MutantShelf, _ summary: inout HuntSummary
+  ) throws {
+    guard !mutants.isEmpty else { return }
+    let run = TestRun(bundle: try MutatedPackage(shelf, in: folder + "/tested").buildTests())
+    for (number, mutant) in mutants { summary.report(try run.hunt(mutant, number: number), shelf) }
   }
 
   // Enough to tell a harness that is broken itself.
@@ -74,16 +70,18 @@ struct HuntSummary: CustomStringConvertible {
 
   var isComplete: Bool { hunts.allSatisfy(\.ending.isKill) }
 
-  /// - Returns: the line of the table.
-  mutating func add(_ hunt: Hunt, _ shelf: MutantShelf) -> String {
+  /// Prints its line of the table at once, so that it can be read while the next hunt goes on.
+  mutating func report(_ hunt: Hunt, _ shelf: MutantShelf) {
     hunts.append(hunt)
     let mutant = shelf.mutants.first { $0.name == hunt.name }
     let pitfalls = mutant?.pitfalls.map(String.init).joined(separator: ",") ?? ""
     let name = hunt.name.padding(toLength: 40, withPad: " ", startingAt: 0)
     let numbers = pitfalls.padding(toLength: 9, withPad: " ", startingAt: 0)
     let seeds = String(repeating: " ", count: max(0, 4 - String(hunt.seeds).count))
-    return "\(name) \(numbers)\(seeds)\(hunt.seeds)  \(hunt.ending.text)"
-      + (hunt.ending.isKill ? "  (\(hunt.replay))" : "")
+    print(
+      "\(name) \(numbers)\(seeds)\(hunt.seeds)  \(hunt.ending.text)"
+        + (hunt.ending.isKill ? "  (\(hunt.replay))" : ""))
+    fflush(nil)
   }
 
   var description: String {

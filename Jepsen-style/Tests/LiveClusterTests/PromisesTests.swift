@@ -23,9 +23,9 @@ struct PromisesTests {
   @Test("an answer is read with its status, head and body")
   func answers() throws {
     let text = "HTTP/1.1 503 Service Unavailable\r\nDate: x\r\n\r\n[-] leader\nfailed\n"
-    let reply = try #require(PlainRequest.read(Array(text.utf8)))
+    let reply = try #require(RawRequest.read(Array(text.utf8)))
     #expect(reply.status == 503 && reply.body == "[-] leader\nfailed\n")
     #expect(reply.head.contains("Date: x"))
-    #expect(PlainRequest.read(Array("HTTP/1.1 200 OK\r\nDate".utf8)) == nil)
+    #expect(RawRequest.read(Array("HTTP/1.1 200 OK\r\nDate".utf8)) == nil)
   }
 }

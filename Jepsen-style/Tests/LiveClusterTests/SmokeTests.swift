@@ -30,11 +30,14 @@ struct SmokeTests {
     try await LiveFolder.with { folder in
       try await folder.live(["--workload", "append", "--seconds", "12"] + arguments)
       let report = folder.path + "/report"
-      let files = Folder.names(in: report).filter { $0 != "nodes" }
+      let files = Folder.names(in: report).filter { $0 != "nodes" && $0 != "etcd-history.ndjson" }
       #expect(
         files == [
           "faults.ndjson", "history.ndjson", "timeline.svg", "verdict.json", "verdict.txt",
         ])
+      let verdict = TextFile.read(report + "/verdict.txt")
+      #expect(verdict.contains("\nTLS and authentication"))
+      #expect(verdict.contains("etcdctl succeeded") == (EtcdClients.obstacle == nil))
       #expect(TextFile.read(report + "/timeline.svg").hasSuffix("</svg>\n"))
     }
   }

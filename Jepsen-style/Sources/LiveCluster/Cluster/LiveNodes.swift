@@ -1,3 +1,4 @@
+internal import Certificates
 internal import ClientProtocol
 internal import Glibc
 package import KeyValueClient
@@ -21,6 +22,8 @@ package final class LiveNodes: Sendable {
   package let ids: [NodeID]
   package let network: any LiveNetwork
   package let virtualAddress: Endpoint?
+  /// Nil: no TLS and no authentication.
+  let security: LiveSecurity?
   private let folder: String
   private let programs: Programs
   private let janitor: Janitor
@@ -30,7 +33,7 @@ package final class LiveNodes: Sendable {
   /// Writes the disks below `folder`; starts nothing.
   package init(
     _ ids: [NodeID], on network: any LiveNetwork, in folder: String, _ programs: Programs,
-    virtualAddress: Endpoint?, fakesClock: Bool = false
+    virtualAddress: Endpoint?, fakesClock: Bool = false, security: LiveOptions.Security = .off
   ) throws(LiveFailure) {
     self.ids = ids
     self.network = network
@@ -41,7 +44,39 @@ package final class LiveNodes: Sendable {
     try Folder.make(folder)
     janitor = try Janitor(log: folder + "/janitor.log")
     // A release that takes turns with this build may know no higher level.
-    try ClusterFormat.write(ids.map { Self.place($0, network, folder) }, level: .first)
+    let places = ids.map { Self.place($0, network, folder) }
+    try ClusterFormat.write(places, level: .first)
+    let hosts = Set(
+      ids.map { network.clientAddress($0).host } + [virtualAddress?.host].compactMap(\.self))
+    self.security =
+      security == .off
+      ? nil
+      : try LiveSecurity(
+        places.map { ($0.id, $0.data) }, hosts: hosts.sorted(), encryptsPeers: security == .full,
+        in: folder)
+  }
+
+  /// - Parameter endpoints: nil for those of all nodes.
+  func client(
+    at endpoints: [Endpoint]? = nil, asRoot: Bool = true, deadline: Duration,
+    replyTimeout: Duration = .seconds(2)
+  ) -> KeyValueClient {
+    var configuration = ClientConfiguration(
+      endpoints: endpoints ?? ids.map(endpoint), deadline: deadline, replyTimeout: replyTimeout)
+    if let security {
+      for index in configuration.endpoints.indices {
+        configuration.endpoints[index].isSecure = true
+      }
+      configuration.encryption = security.encryption
+      let (name, password) = LiveSecurity.user
+      configuration.credentials =
+        asRoot ? LiveSecurity.root : .password(user: name, password: password)
+    }
+    return KeyValueClient(configuration)
+  }
+
+  func get(_ path: String, of id: NodeID) async -> RawRequest.Reply? {
+    await RawRequest.get(path, of: endpoint(id), security)
   }
 
   private static func place(
@@ -59,8 +94,13 @@ package final class LiveNodes: Sendable {
     return (place.peer, place.client)
   }
 
-  /// Empties the disk of a node that is down: it starts as one that waits to be taken in.
-  package func wipe(_ id: NodeID) { Folder.empty(data(id)) }
+  /// Empties the disk of a node that is down, but for its certificates. It then waits to be
+  /// admitted.
+  package func wipe(_ id: NodeID) {
+    for name in Folder.names(in: data(id)) where name != CertificateFolder.name {
+      if unlink("\(data(id))/\(name)") != 0 { Folder.remove("\(data(id))/\(name)") }
+    }
+  }
 
   package func data(_ id: NodeID) -> String { "\(folder)/n\(id.number)" }
   package func log(_ id: NodeID) -> String { "\(folder)/n\(id.number).log" }

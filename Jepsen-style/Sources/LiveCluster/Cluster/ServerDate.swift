@@ -1,12 +1,11 @@
 internal import Glibc
-internal import KeyValueClient
 
 /// What time a node believes it is, by the Date header of its answers (RFC 9110, section 6.6.1).
 enum ServerDate {
   /// Seconds that the node's clock is ahead of ours, to the second, within half a day; nil when it
   /// does not answer within a second.
-  static func offset(of endpoint: Endpoint) -> Int? {
-    guard let reply = PlainRequest.get("/livez", of: endpoint)?.head.lowercased(),
+  static func offset(in response: RawRequest.Reply?) -> Int? {
+    guard let reply = response?.head.lowercased(),
       let line = reply.firstRange(of: "\r\ndate: "),
       let theirs = secondOfDay(reply[line.upperBound...].prefix(29))
     else { return nil }

@@ -1,3 +1,4 @@
+internal import FoundationEssentials
 internal import Glibc
 
 /// Bridges, cables and hosts of a lab, in the kernel.
@@ -104,12 +105,10 @@ enum LabSegment {
   /// returns only when it is there already.
   static func becomeClient() throws(LiveFailure) {
     let path = "/run/netns/\(LabPlan.client)"
-    var own = stat()
-    var clients = stat()
-    guard stat(path, &clients) == 0, stat("/proc/self/ns/net", &own) == 0 else {
-      throw TextFile.failure("stat", path)
-    }
-    guard own.st_ino != clients.st_ino else { return }
+    guard let inode = (try? FileManager.default.attributesOfItem(atPath: path))?[.systemFileNumber]
+    else { throw LiveFailure("there is no \(path)") }
+    let own = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/net")
+    guard own != "net:[\(inode)]" else { return }
     guard let program = Programs.ownPath else { throw LiveFailure("/proc is not mounted") }
     let words = ["nsenter", "--net=\(path)", "--", program] + CommandLine.arguments.dropFirst()
     var argv: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) }

@@ -61,8 +61,7 @@ extension Nemesis {
   }
 
   private func add(_ node: NodeID) async {
-    let door = KeyValueClient(
-      ClientConfiguration(endpoints: [nodes.endpoint(node)], deadline: .seconds(1)))
+    let door = nodes.client(at: [nodes.endpoint(node)], deadline: .seconds(1))
     defer { door.close() }
     guard let answer = try? await door.node(), answer.cluster == nil else { return }
     let (peer, address) = nodes.addresses(node)

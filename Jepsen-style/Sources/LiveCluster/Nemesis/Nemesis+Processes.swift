@@ -73,7 +73,7 @@ extension Nemesis {
     return RunningFault(what: "clock of \(node) \(offset) s", hold: hold) {
       () async throws(LiveFailure) in
       defer { self.claims.release([node]) }
-      let seen = ServerDate.offset(of: self.nodes.endpoint(node))
+      let seen = ServerDate.offset(in: await self.nodes.get("/livez", of: node))
       try FakeClock.set(0, file)
       guard let seen else { return .notInjected("the node did not tell its time") }
       return abs(seen - offset) <= 2

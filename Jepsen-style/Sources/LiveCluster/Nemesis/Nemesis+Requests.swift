@@ -12,13 +12,12 @@ extension Nemesis {
     guard claims.claim(nodes.ids) else { return nil }
     let isDeletion = dice.chance(1, in: 2)
     let what = isDeletion ? "delete many keys" : "compare many keys"
-    let patient = KeyValueClient(
-      ClientConfiguration(
-        endpoints: nodes.ids.map(nodes.endpoint), deadline: .seconds(20),
-        replyTimeout: .seconds(20)))
+    let patient = nodes.client(
+      deadline: .seconds(20),
+      replyTimeout: .seconds(20))
     let many = KeyRange.prefix(Array("many/".utf8)[...])
     let count = await fill(patient)
-    let before = longTurns
+    let before = await longTurns()
     var trouble: String?
     do throws(ClientError) {
       if isDeletion {
@@ -31,7 +30,7 @@ extension Nemesis {
     } catch {
       trouble = error.message
     }
-    let after = longTurns
+    let after = await longTurns()
     for id in nodes.ids where after[id] ?? 0 > before[id] ?? 0 {
       complain("\(id) took more than \(Limits.longestTurn) s for a turn: \(what), \(count) of them")
     }
@@ -68,10 +67,10 @@ extension Nemesis {
   }
 
   /// How many turns of each node have taken longer than any should, since its start.
-  private var longTurns: [NodeID: Int] {
+  private func longTurns() async -> [NodeID: Int] {
     var turns: [NodeID: Int] = [:]
     for id in nodes.ids {
-      let page = PlainRequest.get("/metrics", of: nodes.endpoint(id))?.body ?? ""
+      let page = await nodes.get("/metrics", of: id)?.body ?? ""
       turns[id] = TurnCount.above(Limits.longestTurn, in: page)
     }
     return turns

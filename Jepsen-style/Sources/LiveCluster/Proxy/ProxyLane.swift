@@ -30,12 +30,18 @@ struct ProxyLane {
   private var queue: [Waiting] = []
   private var lastRelease: UInt64 = 0
   private var dice: Dice
+  /// Frames cannot be told apart then, so what arrives together counts as one.
+  private let isEncrypted: Bool
 
-  init(_ dice: Dice) { self.dice = dice }
+  init(_ dice: Dice, isEncrypted: Bool = false) {
+    (self.dice, self.isEncrypted) = (dice, isEncrypted)
+  }
 
   /// Bytes came in at `now`.
   mutating func take(_ bytes: some Collection<UInt8>, _ trouble: LinkTrouble, at now: UInt64) {
-    for piece in cutter.take(bytes) { take(piece, trouble, at: now) }
+    guard !bytes.isEmpty else { return }
+    let pieces = isEncrypted ? [.init(bytes: Array(bytes), kind: nil)] : cutter.take(bytes)
+    for piece in pieces { take(piece, trouble, at: now) }
   }
 
   /// The sender closed.

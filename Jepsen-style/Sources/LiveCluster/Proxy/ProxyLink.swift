@@ -29,12 +29,13 @@ struct ProxyLink {
   /// To be closed on both sides.
   private(set) var isOver = false
 
-  init(near: Int32, far: Int32, to: NodeID, _ dice: inout Dice) {
+  /// - Parameter from: the dialer of an encrypted connection; nil if its hello will name it.
+  init(near: Int32, far: Int32, from: NodeID?, to: NodeID, _ dice: inout Dice) {
     self.near = End(socket: near)
     self.far = End(socket: far, isConnecting: true)
-    self.to = to
-    forward = ProxyLane(dice.split())
-    backward = ProxyLane(dice.split())
+    (self.from, self.to) = (from, to)
+    forward = ProxyLane(dice.split(), isEncrypted: from != nil)
+    backward = ProxyLane(dice.split(), isEncrypted: from != nil)
   }
 
   var forwardPath: Path? { from.map { Path(from: $0, to: to) } }

@@ -6,7 +6,8 @@ package import RaftTypes
 internal import Synchronization
 
 /// Loopback, with a proxy of our own between the nodes: every node is dialed at an address where
-/// the proxy listens. It tells who dials by the hello. Needs no privilege.
+/// the proxy listens. It tells who dials by the hello, or under TLS by the process. Needs no
+/// privilege.
 package final class ProxyNetwork: LiveNetwork {
   private let host: String
   private let ports: (client: UInt16, dialed: UInt16, listens: UInt16)
@@ -17,11 +18,12 @@ package final class ProxyNetwork: LiveNetwork {
 
   /// - Parameter host: an address of 127.0.0.0/8 that nobody else uses.
   package init(
-    _ nodes: [NodeID], host: String, basePort: UInt16 = 21000, seed: UInt64
+    _ nodes: [NodeID], host: String, basePort: UInt16 = 21000, seed: UInt64,
+    isEncrypted: Bool = false
   ) throws(LiveFailure) {
     self.host = host
     ports = (basePort, basePort + 100, basePort + 200)
-    pump = try ProxyPump(seed: seed)
+    pump = try ProxyPump(seed: seed, isEncrypted: isEncrypted)
     for node in nodes {
       let number = UInt16(node.number)
       try pump.listen(

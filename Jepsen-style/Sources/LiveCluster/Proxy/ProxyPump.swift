@@ -11,8 +11,8 @@ final class ProxyPump: Sendable {
   private let wake: (reads: Int32, writes: Int32)
   private let clock = Stopwatch()
 
-  init(seed: UInt64) throws(LiveFailure) {
-    table = Mutex(ProxyTable(seed: seed))
+  init(seed: UInt64, isEncrypted: Bool) throws(LiveFailure) {
+    table = Mutex(ProxyTable(seed: seed, isEncrypted: isEncrypted))
     var ends: [Int32] = [0, 0]
     let isMade = DescriptorGate.pass {
       guard pipe(&ends) == 0 else { return false }

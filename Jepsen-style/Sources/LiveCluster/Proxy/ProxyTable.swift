@@ -17,8 +17,11 @@ struct ProxyTable {
   /// Of connections that are gone.
   private var past: [Path: LinkEffects] = [:]
   private var dice: Dice
+  private let isEncrypted: Bool
 
-  init(seed: UInt64) { dice = Dice(seed: seed) }
+  init(seed: UInt64, isEncrypted: Bool) {
+    (dice, self.isEncrypted) = (Dice(seed: seed), isEncrypted)
+  }
 
   func effects(on path: Path) -> LinkEffects {
     links.reduce(past[path] ?? LinkEffects()) { $0 + $1.effects(on: path) }
@@ -56,8 +59,10 @@ struct ProxyTable {
   private mutating func accept(_ listener: Listener) {
     while let near = LoopbackSocket.accepted(listener.socket) {
       do throws(LiveFailure) {
+        let dialer = isEncrypted ? DialingNode.of(near) : nil
+        if isEncrypted, dialer == nil { throw LiveFailure("the node that dialed is gone") }
         let far = try LoopbackSocket.connecting(listener.target.host, listener.target.port)
-        links.append(ProxyLink(near: near, far: far, to: listener.node, &dice))
+        links.append(ProxyLink(near: near, far: far, from: dialer, to: listener.node, &dice))
       } catch {
         close(near)
       }

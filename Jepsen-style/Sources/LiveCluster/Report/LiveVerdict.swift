@@ -22,6 +22,8 @@ package struct LiveVerdict: Sendable {
   package var ok: Int
   package var failed: Int
   package var unknown: Int
+  /// Those of etcdctl that succeeded; nil if it did not run.
+  package var etcdRequests: Int?
 
   package init(
     _ options: LiveOptions, _ history: History, recovery: RecoveryMeasure, faults: [FaultRecord],
@@ -68,6 +70,8 @@ extension LiveVerdict: CustomStringConvertible {
     var lines = [
       "\(conclusion): \(options.workload) under \(options.nemeses.map(\.rawValue)), "
         + "\(options.nodes) nodes, \(options.network), \(options.seconds) s, seed \(options.seed)",
+      options.security.rawValue
+        + (etcdRequests.map { "; \($0) requests of etcdctl succeeded" } ?? ""),
       "operations: \(ok) ok, \(failed) failed, \(unknown) unknown",
       "property: \(property)",
     ]
@@ -93,6 +97,8 @@ extension LiveVerdict: CustomStringConvertible {
     writer.member("conclusion", "\(conclusion)")
     writer.member("workload", options.workload.rawValue)
     writer.member("network", options.network.rawValue)
+    writer.member("security", options.security.rawValue)
+    writer.member("etcd_requests", UInt64(etcdRequests ?? 0))
     writer.member("nodes", UInt64(options.nodes))
     writer.member("seconds", UInt64(options.seconds))
     writer.member("seed", options.seed)

@@ -28,8 +28,7 @@ struct Attendance: Sendable {
 
   /// What the node says of itself; nil when it does not answer.
   func status(_ id: NodeID) async -> NodeStatus? {
-    let door = KeyValueClient(
-      ClientConfiguration(endpoints: [nodes.endpoint(id)], deadline: .seconds(1)))
+    let door = nodes.client(at: [nodes.endpoint(id)], deadline: .seconds(1))
     defer { door.close() }
     return (try? await door.status())?.nodes.first { $0.id == id }
   }

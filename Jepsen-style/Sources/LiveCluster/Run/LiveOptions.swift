@@ -5,6 +5,13 @@ package struct LiveOptions: Sendable {
     case proxy, netns
   }
 
+  /// What is encrypted. Authentication is enabled unless nothing is.
+  package enum Security: String, Sendable {
+    case full = "TLS and authentication"
+    case clientsOnly = "TLS for clients only, and authentication"
+    case off = "no TLS or authentication"
+  }
+
   package var workload: WorkloadKind
   package var nemeses: [NemesisKind]
   /// How long clients ask; the last `recovery` seconds of it without faults.
@@ -17,6 +24,7 @@ package struct LiveOptions: Sendable {
   package var folder: String
   /// Another version of kvnode, for `NemesisKind.version`.
   package var otherKvnode: String?
+  package var isInsecure = false
 
   package init(
     workload: WorkloadKind, nemeses: [NemesisKind], seconds: Int, nodes: Int, seed: UInt64,
@@ -29,6 +37,13 @@ package struct LiveOptions: Sendable {
     self.seed = seed
     self.network = network
     self.folder = folder
+  }
+
+  /// As much as the nemeses allow: the proxy cannot duplicate or reorder encrypted messages, and
+  /// another version may support neither TLS nor users.
+  package var security: Security {
+    if isInsecure || nemeses.contains(.version) { return .off }
+    return nemeses.contains(.duplicate) || nemeses.contains(.reorder) ? .clientsOnly : .full
   }
 
   /// Whether nodes run with a wall clock that the nemesis sets.

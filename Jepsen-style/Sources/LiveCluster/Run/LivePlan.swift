@@ -7,7 +7,8 @@ package struct LivePlan: Sendable {
   /// - Throws: when a word is none, or when what was asked for by name cannot be done here.
   package init(
     workloads: String, nemeses: String, matrix: Bool, seconds: Int, nodes: Int, seed: UInt64,
-    network: LiveOptions.NetworkKind, folder: String, otherKvnode: String? = nil
+    network: LiveOptions.NetworkKind, folder: String, otherKvnode: String? = nil,
+    isInsecure: Bool = false
   ) throws(LiveFailure) {
     if network == .netns, let obstacle = NamespaceNetwork.obstacle { throw LiveFailure(obstacle) }
     let abilities: [Trouble] =
@@ -27,6 +28,9 @@ package struct LivePlan: Sendable {
         throw LiveFailure("\(kind.rawValue) cannot be injected here: \(obstacle)")
       }
     }
+    if let obstacle = EtcdClients.obstacle {
+      uncovered.append("not covered: etcd's API: \(obstacle)")
+    }
     let columns = matrix ? kinds.map { [$0] } + [kinds] : [kinds]
     for workload in workloads {
       for column in columns {
@@ -36,7 +40,7 @@ package struct LivePlan: Sendable {
           workload: workload, nemeses: column, seconds: seconds, nodes: nodes,
           seed: seed + UInt64(cells.count), network: network,
           folder: isOnly ? folder : "\(folder)/\(workload)-\(name)")
-        options.otherKvnode = otherKvnode
+        (options.otherKvnode, options.isInsecure) = (otherKvnode, isInsecure)
         cells.append(options)
       }
     }

@@ -23,7 +23,9 @@ package struct LiveRun: Sendable {
     let block = LoopbackBlock.random()
     let network: any LiveNetwork =
       switch options.network {
-      case .proxy: try ProxyNetwork(ids, host: block.host(1), seed: dice.next())
+      case .proxy:
+        try ProxyNetwork(
+          ids, host: block.host(1), seed: dice.next(), isEncrypted: options.security == .full)
       case .netns: try NamespaceNetwork(ids)
       }
     defer { network.close() }
@@ -38,18 +40,19 @@ package struct LiveRun: Sendable {
     let nodes = try LiveNodes(
       ids, on: network, in: home, programs,
       virtualAddress: options.network == .proxy ? virtual : nil,
-      fakesClock: options.bendsClocks)
+      fakesClock: options.bendsClocks, security: options.security)
     defer { nodes.endAll() }
-    let client = KeyValueClient(
-      ClientConfiguration(
-        endpoints: ids.map(nodes.endpoint), deadline: .seconds(1),
-        replyTimeout: .milliseconds(700)))
+    let client = nodes.client(
+      deadline: .seconds(1),
+      replyTimeout: .milliseconds(700))
     for id in ids {
       if options.bendsClocks { try FakeClock.set(0, nodes.clockFile(id)) }
       try nodes.start(id)
     }
     try await Attendance(nodes, client).serves()
-    if options.workload.needsNewestLevel { try await upgrade(client) }
+    if options.workload.needsNewestLevel || nodes.security != nil { try await upgrade(client) }
+    try await nodes.security?.enable(
+      with: nodes.client(deadline: .seconds(20), replyTimeout: .seconds(20)))
     return try await drive(nodes, client, &dice)
   }
 
@@ -71,19 +74,25 @@ package struct LiveRun: Sendable {
     let load = Load(options.workload.make(), nodes, recording)
     let faultsEnd = UInt64(max(1, options.seconds - options.recovery)) * 1_000_000_000
     let (nemesisDice, loadDice) = (dice.split(), dice.split())
+    // Another version may not have etcd's API.
+    let hasEtcd = EtcdClients.obstacle == nil && !options.nemeses.contains(.version)
+    let etcd = hasEtcd ? EtcdClients(nodes, in: options.folder + "/nodes", watch) : nil
+    let etcdDice = dice.split()
     var recoveredFrom: UInt64 = 0
     var damages: [String] = []
     let promises = Promises(nodes, client)
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { await load.run(loadDice) }
       group.addTask { await promises.watch { recording.isOver } }
-      defer { recording.end() }
+      group.addTask { await etcd?.run(etcdDice) }
+      let end = { for recording in [recording, etcd?.recording] { recording?.end() } }
+      defer { end() }
       try await Task.sleep(for: .seconds(1))
       try await nemesis.run(until: faultsEnd, nemesisDice)
       recoveredFrom = watch.now
       recording.note("faults-end")
       try await Task.sleep(for: .seconds(options.recovery))
-      recording.end()
+      end()
       try await group.waitForAll()
     }
     let loadEnd = watch.now
@@ -91,11 +100,17 @@ package struct LiveRun: Sendable {
     await load.readAll()
     damages += nodes.dead.map { "\($0.id) died by itself: \($0.ending)" }
     damages += promises.broken + nemesis.complaints + load.complaints
+    damages += etcd?.complaints(after: recoveredFrom) ?? []
     if damages.isEmpty { damages += await Attendance(nodes, client).disagreements() }
     if damages.isEmpty { damages += try await promises.tryReserve() }
-    let verdict = LiveVerdict(
+    var verdict = LiveVerdict(
       options, recording.history, recovery: recovery, faults: nemesis.log, damages: damages,
       harnessErrors: recording.harnessErrors)
+    if let etcd {
+      verdict.etcdRequests = etcd.succeeded
+      let lines = try HistoryWriter(format: .ndjson).bytes(of: etcd.recording.events)
+      try TextFile.write(lines, to: options.folder + "/etcd-history.ndjson")
+    }
     try LiveReport(verdict, recording.events, seconds: Double(loadEnd) / 1e9).write()
     return verdict
   }

@@ -13,10 +13,10 @@ struct Load: Sendable {
     self.workload = workload
     let doors = nodes.ids.map(nodes.endpoint) + (nodes.virtualAddress.map { [$0] } ?? [])
     clients = (doors + doors).enumerated().map { number, door in
-      let configuration = ClientConfiguration(
-        endpoints: [door], deadline: .seconds(2), replyTimeout: .seconds(1))
+      let store = nodes.client(
+        at: [door], asRoot: false, deadline: .seconds(2), replyTimeout: .seconds(1))
       return LiveClient(
-        process: .client(Int64(number)), store: KeyValueClient(configuration),
+        process: .client(Int64(number)), store: store,
         recording: recording)
     }
   }

@@ -34,7 +34,7 @@ final class Promises: Sendable {
         let process = await Attendance(nodes, client).status(id)?.pid
         // A released program may call itself ready too early, which no change here can mend.
         guard !nodes.runsOtherVersion(id) else { continue }
-        let isReady = PlainRequest.get("/readyz", of: nodes.endpoint(id))?.status == 200
+        let isReady = await nodes.get("/readyz", of: id)?.status == 200
         // In this order: one process never has less than when it called itself ready.
         guard let status = await Attendance(nodes, client).status(id) else { continue }
         let known = commits.last { $0.seenAt + Limits.readyLag < watch.now }?.index ?? .zero
@@ -61,10 +61,9 @@ final class Promises: Sendable {
     let lost = Array(voters.shuffled().prefix(status.canLose))
     guard !lost.isEmpty else { return ["the status says that no node may fail any more"] }
     for id in lost { _ = nodes.kill(id) }
-    let patient = KeyValueClient(
-      ClientConfiguration(
-        endpoints: nodes.ids.map(nodes.endpoint), deadline: .seconds(10),
-        replyTimeout: .seconds(1)))
+    let patient = nodes.client(
+      deadline: .seconds(10),
+      replyTimeout: .seconds(1))
     defer { patient.close() }
     var complaint: String?
     do throws(ClientError) {
