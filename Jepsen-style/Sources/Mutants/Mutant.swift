@@ -20,5 +20,7 @@ public struct Mutant: Hashable, Sendable {
   public let profile: String?
   /// Voters with which it shows soonest; nil: any number.
   public let nodes: Int?
+  /// The test that kills it, as `Target.Suite/function`; nil: the simulator does.
+  public let test: String?
   public let hunks: [Hunk]
 }

@@ -10,6 +10,8 @@ public enum MutantError: Error, Hashable, Sendable, CustomStringConvertible {
   case outsideFunction(mutant: String, source: String, first: String)
   /// A file or folder of the copy cannot be written: free space, or choose another folder.
   case unwritable(path: String)
+  /// The test that a mutant names does not exist.
+  case noTest(mutant: String, test: String)
   /// The copy does not compile: read why.
   case build(log: String)
 
@@ -24,7 +26,8 @@ public enum MutantError: Error, Hashable, Sendable, CustomStringConvertible {
     case .outsideFunction(let mutant, let source, let first):
       "\(mutant): these lines of \(source) are not the inside of one function: \(first)"
     case .unwritable(let path): "\(path) cannot be written"
-    case .build(let log): "the mutated copy does not compile:\n\(log)"
+    case .noTest(let mutant, let test): "\(mutant): there is no test \(test)"
+    case .build(let log): "the copy fails with no mutant enabled:\n\(log)"
     }
   }
 }

@@ -60,14 +60,15 @@ struct MutantReader {
   }
 
   private func mutant(_ end: Int) throws(MutantError) -> Mutant {
-    for field in fields where !["pitfalls", "profile", "nodes"].contains(field.key) {
+    for field in fields where !["pitfalls", "profile", "nodes", "test"].contains(field.key) {
       throw fault(field.line, "'\(field.key)' is no field")
     }
     guard !sentence.isEmpty else { throw fault(end, "a sentence behind '#' is missing") }
     guard !hunks.isEmpty else { throw fault(end, "no line is replaced") }
     return Mutant(
       name: name, sentence: sentence.joined(separator: " "), pitfalls: try numbers("pitfalls"),
-      profile: value("profile"), nodes: try numbers("nodes").first, hunks: hunks)
+      profile: value("profile"), nodes: try numbers("nodes").first, test: value("test"),
+      hunks: hunks)
   }
 
   private func value(_ key: String) -> String? { fields.last { $0.key == key }?.value }

@@ -28,10 +28,12 @@ public struct MutantShelf: Sendable {
 
   /// The sources that mutants change, each with all of them woven in. Every line of every mutant
   /// must still be there.
-  public func wovenSources() throws(MutantError) -> [(path: String, text: String)] {
+  /// - Parameter tested: those that name a test, or else those for the simulator.
+  public func wovenSources(tested: Bool) throws(MutantError) -> [(path: String, text: String)] {
     let numbered = mutants.enumerated().map { (number: $0 + 1, mutant: $1) }
+      .filter { ($0.mutant.test != nil) == tested }
     var woven: [(path: String, text: String)] = []
-    for path in Set(mutants.flatMap { $0.hunks.map(\.source) }).sorted() {
+    for path in Set(numbered.flatMap { $0.mutant.hunks.map(\.source) }).sorted() {
       let text = try Self.text(of: "\(root)/\(path)")
       woven.append((path, try Weaver.weave(path, text, numbered)))
     }

@@ -1,8 +1,7 @@
 import Foundation
 
-/// One copy of the product's floors 0 to 4 and of the simulator, with all mutants in it, none of
-/// them active. The number in the environment variable `MUTANT` chooses one when a program of the
-/// copy starts.
+/// A copy of the project with mutants in it, none of them active. The number in the environment
+/// variable `MUTANT` enables one when a program of the copy starts.
 public struct MutatedPackage: Sendable {
   static let switchModule = "MutantSwitch"
   /// The program of the copy that runs seeds.
@@ -18,93 +17,96 @@ public struct MutatedPackage: Sendable {
     self.folder = folder
   }
 
-  /// The program that runs seeds, once it is built.
-  public var program: String { "\(folder)/.build/release/\(Self.host)" }
-
-  /// Writes the copy and compiles it.
-  public func build() throws(MutantError) {
-    var files = try copies()
-    for (path, text) in try shelf.wovenSources() { files[path] = text }
-    let manifest = try MutantShelf.text(of: "\(shelf.root)/Package.swift")
-    files["Package.swift"] = manifest + Self.manifestEnd
-    files["\(Self.switchModule)/\(Self.switchModule).swift"] = Self.switchSource
-    try removeStale(except: files)
-    for path in files.keys.sorted() { try write(files[path] ?? "", to: "\(folder)/\(path)") }
-    try compile()
+  /// Builds the simulator with its mutants, from layers 0 to 4.
+  /// - Returns: the program that runs seeds.
+  public func buildSimulator() throws(MutantError) -> String {
+    let layers = ["0-Ground", "1-Vocabulary", "2-Consensus", "3-Parts", "4-Replica"]
+    try copy(layers.map { "Sources/" + $0 } + ["Jepsen-style/Sources"], tested: false)
+    try build([
+      "QUOIN_EXECUTABLES=\(Self.host)", "swift", "build", "-c", "release", "-debug-info-format",
+      "none", "--product", Self.host, "--package-path", folder,
+    ])
+    return "\(folder)/.build/release/\(Self.host)"
   }
 
-  private static let floors = [
-    "Sources/0-Ground", "Sources/1-Vocabulary", "Sources/2-Consensus", "Sources/3-Parts",
-    "Sources/4-Replica", "Jepsen-style/Sources",
-  ]
+  /// Builds the tests that mutants name, with those mutants, and checks that they pass without any.
+  /// - Returns: the test bundle.
+  public func buildTests() throws(MutantError) -> String {
+    try copy(
+      ["Sources", "Tests", "Jepsen-style/Sources", "Jepsen-style/Tests", "scripts"], tested: true)
+    let tests = Set(shelf.mutants.compactMap(\.test)).sorted()
+    let targets = Set(tests.map { $0.prefix { $0 != "." } }).sorted().joined(separator: " ")
+    try build([
+      "QUOIN_SLOW_TESTS=1", "bash", "\(folder)/scripts/test", "--only", targets,
+      tests.map(TestRun.filter).joined(separator: "|"),
+    ])
+    return "\(folder)/.build/unoptimized/quoinPackageTests.xctest"
+  }
 
-  private func copies() throws(MutantError) -> [String: String] {
-    var files: [String: String] = [:]
-    for floor in Self.floors {
-      guard let names = FileManager.default.subpaths(atPath: "\(shelf.root)/\(floor)") else {
-        throw .unreadable(path: "\(shelf.root)/\(floor)")
+  private func copy(_ directories: [String], tested: Bool) throws(MutantError) {
+    var files: [String: Data] = [:]
+    for path in directories.flatMap({ Self.files(in: $0, below: shelf.root) }) {
+      guard let data = FileManager.default.contents(atPath: "\(shelf.root)/\(path)") else {
+        throw .unreadable(path: "\(shelf.root)/\(path)")
       }
-      for name in names where Self.sourceEndings.contains(where: name.hasSuffix) {
-        files["\(floor)/\(name)"] = try MutantShelf.text(of: "\(shelf.root)/\(floor)/\(name)")
-      }
+      files[path] = data
     }
-    return files
+    let woven = try shelf.wovenSources(tested: tested)
+    for (path, text) in woven { files[path] = Data(text.utf8) }
+    let modules = Set(woven.map { String($0.path.split(separator: "/")[2]) }).sorted()
+    let manifest = try MutantShelf.text(of: "\(shelf.root)/Package.swift")
+    files["Package.swift"] = Data((manifest + Self.manifestEnd(modules, tested: tested)).utf8)
+    files["\(Self.switchModule)/\(Self.switchModule).swift"] = Data(Self.switchSource.utf8)
+    for path in directories.flatMap({ Self.files(in: $0, below: folder) }) where files[path] == nil
+    {
+      guard unlink("\(folder)/\(path)") == 0 else { throw .unwritable(path: "\(folder)/\(path)") }
+    }
+    for (path, data) in files { try Self.write(data, to: "\(folder)/\(path)") }
   }
 
-  private static let sourceEndings = [".swift", ".c", ".h", ".modulemap"]
-
-  private func removeStale(except files: [String: String]) throws(MutantError) {
-    for floor in Self.floors {
-      for name in FileManager.default.subpaths(atPath: "\(folder)/\(floor)") ?? []
-      where Self.sourceEndings.contains(where: name.hasSuffix)
-        && files["\(floor)/\(name)"] == nil
-      {
-        let path = "\(folder)/\(floor)/\(name)"
-        guard (try? FileManager.default.removeItem(atPath: path)) != nil else {
-          throw .unwritable(path: path)
-        }
-      }
+  /// Regular files, but for hidden ones such as build results.
+  private static func files(in directory: String, below root: String) -> [String] {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(root)/\(directory)")) ?? []
+    return names.filter { !$0.hasPrefix(".") }.flatMap { name in
+      let path = "\(directory)/\(name)"
+      let type = (try? FileManager.default.attributesOfItem(atPath: "\(root)/\(path)"))?[.type]
+      return type as? FileAttributeType == .typeRegular ? [path] : files(in: path, below: root)
     }
   }
 
   // What is there already stays untouched, so that a second build compiles only what changed.
-  private func write(_ text: String, to path: String) throws(MutantError) {
-    if (try? String(contentsOfFile: path, encoding: .utf8)) == text { return }
+  private static func write(_ data: Data, to path: String) throws(MutantError) {
+    if FileManager.default.contents(atPath: path) == data { return }
     let parent = (path as NSString).deletingLastPathComponent
     do {
       try FileManager.default.createDirectory(
         atPath: parent, withIntermediateDirectories: true)
-      try text.write(toFile: path, atomically: true, encoding: .utf8)
+      try data.write(to: URL(fileURLWithPath: path), options: .atomic)
     } catch {
       throw .unwritable(path: path)
     }
   }
 
-  private func compile() throws(MutantError) {
+  private func build(_ words: [String]) throws(MutantError) {
     let log = "\(folder)/build.log"
-    try write("", to: log)
+    guard try Self.run(words, log: log) != 0 else { return }
+    let lines = (try? MutantShelf.text(of: log))?.split(separator: "\n") ?? []
+    let errors = lines.filter { $0.contains("error:") || $0.contains("recorded an issue") }
+    throw .build(
+      log: (errors.isEmpty ? lines.suffix(20)[...] : errors[...]).joined(separator: "\n"))
+  }
+
+  /// Runs `env WORDS` to its end, and returns its exit status or signal.
+  static func run(_ words: [String], log: String) throws(MutantError) -> Int32 {
+    try write(Data(), to: log)
     guard let output = FileHandle(forWritingAtPath: log) else { throw .unwritable(path: log) }
-    let compiler = Process()
-    compiler.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-    compiler.arguments = [
-      "QUOIN_EXECUTABLES=\(Self.host)", "swift", "build", "-c", "release", "-debug-info-format",
-      "none", "--product", Self.host, "--package-path", folder,
-    ]
-    compiler.standardOutput = output
-    compiler.standardError = output
-    do {
-      try compiler.run()
-    } catch {
-      throw .build(log: "swift cannot be run: \(error)")
-    }
-    compiler.waitUntilExit()
-    guard compiler.terminationStatus == 0 else {
-      let lines = (try? MutantShelf.text(of: log))?.split(separator: "\n") ?? []
-      let errors = lines.filter { $0.contains("error:") }
-      throw .build(
-        log: (errors.isEmpty ? lines.suffix(20)[...] : errors[...])
-          .joined(separator: "\n"))
-    }
+    let process = Process()
+    process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
+    process.arguments = words
+    (process.standardOutput, process.standardError) = (output, output)
+    do { try process.run() } catch { throw .build(log: "env cannot be run: \(error)") }
+    process.waitUntilExit()
+    return process.terminationStatus
   }
 
   private static let switchSource = """
@@ -115,19 +117,22 @@ public struct MutatedPackage: Sendable {
 
     """
 
-  // Appended to the product's manifest, which QUOIN_EXECUTABLES reduces to what the host needs.
-  private static let manifestEnd = """
+  /// Appended to the product's manifest. For the simulator, QUOIN_EXECUTABLES leaves only the
+  /// targets that the host needs.
+  private static func manifestEnd(_ modules: [String], tested: Bool) -> String {
+    """
 
-
-    package.dependencies = []
-    package.products = [.executable(name: "\(host)", targets: ["\(host)"])]
-    for target in package.targets where target.type != .system {
+    for target in package.targets where \(modules).contains(target.name) {
       // A mutant may leave a variable unused; that is no reason not to build it.
-      target.swiftSettings = settings.dropLast()
-      if target.name != "CChecksum" { target.dependencies.append("\(switchModule)") }
+      target.swiftSettings = language
+      target.dependencies.append("\(switchModule)")
     }
-    package.targets.append(
-      .target(name: "\(switchModule)", path: "\(switchModule)", swiftSettings: settings))
+    package.targets.append(.target(name: "\(switchModule)", path: "\(switchModule)"))
+    if \(!tested) {
+      package.dependencies = []
+      package.products = [.executable(name: "\(host)", targets: ["\(host)"])]
+    }
 
     """
+  }
 }

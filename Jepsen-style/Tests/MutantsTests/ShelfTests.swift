@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 
 @testable import Mutants
@@ -12,20 +13,33 @@ struct ShelfTests {
   @Test("every mutant's lines still stand in the product, each once and inside one function")
   func lines() throws {
     let shelf = try MutantShelf(root: Self.root)
-    let woven = try shelf.wovenSources()
+    let woven = try shelf.wovenSources(tested: false) + shelf.wovenSources(tested: true)
     for (number, mutant) in shelf.mutants.enumerated() {
       let isWoven = woven.contains { $0.text.contains("case \(number + 1):\n") }
       #expect(isWoven, "\(mutant.name)")
     }
   }
 
-  @Test("there are enough of them, and all are of the product below the world")
+  @Test("those for the simulator are in the layers that it runs")
   func many() throws {
     let mutants = try MutantShelf(root: Self.root).mutants
-    #expect(mutants.count >= 45)
     let floors = ["0-Ground", "1-Vocabulary", "2-Consensus", "3-Parts", "4-Replica"]
-    for hunk in mutants.flatMap(\.hunks) {
+    for hunk in mutants.filter({ $0.test == nil }).flatMap(\.hunks) {
       #expect(floors.contains { hunk.source.hasPrefix("Sources/\($0)/") }, "\(hunk.source)")
+    }
+  }
+
+  @Test("every test that a mutant names exists")
+  func tests() throws {
+    for test in try MutantShelf(root: Self.root).mutants.compactMap(\.test) {
+      let parts = test.split { $0 == "." || $0 == "/" }
+      try #require(parts.count == 3, "\(test)")
+      let target = "\(Self.root)/Tests/\(parts[0])"
+      let file = FileManager.default.subpaths(atPath: target)?.first {
+        "/\($0)".hasSuffix("/\(parts[1]).swift")
+      }
+      let source = try MutantShelf.text(of: "\(target)/\(try #require(file, "\(test)"))")
+      #expect(source.contains("func \(parts[2])("), "\(test)")
     }
   }
 

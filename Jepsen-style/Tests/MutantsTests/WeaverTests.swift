@@ -23,7 +23,7 @@ struct WeaverTests {
 
   private func mutant(_ original: String, _ replacement: String, _ name: String = "m") -> Mutant {
     Mutant(
-      name: name, sentence: "", pitfalls: [], profile: nil, nodes: nil,
+      name: name, sentence: "", pitfalls: [], profile: nil, nodes: nil, test: nil,
       hunks: [Mutant.Hunk(source: "S.swift", original: original, replacement: replacement)])
   }
 
