@@ -2,7 +2,7 @@
 import PackageDescription
 
 // The floors of the house: a module leans only on strictly lower floors, and this file stops the
-// build when one does not. docs/ARCHITECTURE.md draws them.
+// build when one does not. docs/internals/ARCHITECTURE.md draws them.
 enum Floor: Int {
   case ground = 0, vocabulary, consensus, parts, replica, world, interfaces, assembly, programs
   var folder: String {
@@ -104,8 +104,8 @@ func harnessTests(_ name: String, of modules: [String]) -> Target {
     path: "Jepsen-style/Tests/\(name)", swiftSettings: testSettings(name))
 }
 
-// The programs of docs/LIBRARIES.md, compiled as their readers would: with no settings of ours. A
-// name of their own, since the package that they stand in depends on this one.
+// The programs of docs/guides/LIBRARIES.md, compiled as their readers would: with no settings of
+// ours. A name of their own, since the package that they stand in depends on this one.
 func example(_ name: String, uses modules: [String]) -> Target {
   .executableTarget(
     name: "\(name)Example", dependencies: modules.map { .target(name: $0) },

@@ -4,11 +4,11 @@ import Testing
 
 @testable import HTTPAPI
 
-@Suite("docs/API.md")
+@Suite("docs/reference/API.md")
 struct ReferenceTests {
   private static let text: String = {
     let root = #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(3)
-    let path = root.joined(separator: "/") + "/docs/API.md"
+    let path = root.joined(separator: "/") + "/docs/reference/API.md"
     return (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
   }()
 

@@ -18,11 +18,10 @@ struct DocumentTests {
     }
   }
 
-  @Test("docs/PITFALLS.md tells of every pitfall that a source cites")
+  @Test("docs/internals/PITFALLS.md tells of every pitfall that a source cites")
   func pitfalls() throws {
-    let told = Set(
-      SourceTree.house.text(of: "docs/PITFALLS.md").matches(of: /\n\| (\d+) \|/).map { $0.output.1 }
-    )
+    let page = SourceTree.house.text(of: "docs/internals/PITFALLS.md")
+    let told = Set(page.matches(of: /\n\| (\d+) \|/).map { $0.output.1 })
     #expect(told.count > 60)
     let citation = /pitfalls? (\d+)(?:(?:, | and )(\d+))*/
     for file in SourceTree.house.files {

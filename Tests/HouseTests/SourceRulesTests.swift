@@ -21,9 +21,9 @@ struct SourceRulesTests {
     }
   }
 
-  @Test("docs/ARCHITECTURE.md draws the house that the imports build")
+  @Test("docs/internals/ARCHITECTURE.md draws the house that the imports build")
   func drawing() {
-    let drawing = Drawing(of: SourceTree.house.text(of: "docs/ARCHITECTURE.md"))
+    let drawing = Drawing(of: SourceTree.house.text(of: "docs/internals/ARCHITECTURE.md"))
     for difference in drawing.differences(from: SourceTree.house.importsOfModules) {
       Issue.record("\(difference)")
     }

@@ -34,7 +34,7 @@ tests:
           - exp_labels: {severity: critical, job: quoin}
             exp_annotations:
               summary: The cluster has no leader, so nothing can be written.
-              action: "kvctl status says which voters do not answer: start them. When a majority of the disks is lost, see docs/RECOVERY.md."
+              action: "kvctl status says which voters do not answer: start them. When a majority of the disks is lost, see docs/guides/RECOVERY.md."
 
   - name: a node is gone, and another must not follow
     interval: 15s

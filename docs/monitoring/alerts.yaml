@@ -1,4 +1,4 @@
-# Alerts for Prometheus. They need the metrics of every node: docs/METRICS.md says how, and what each
+# Alerts for Prometheus. They need the metrics of every node: docs/reference/METRICS.md says how, and what each
 # alert means. Tested by alerts-test.yaml: promtool test rules docs/monitoring/alerts-test.yaml
 groups:
   - name: quoin
@@ -10,7 +10,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The cluster has no leader, so nothing can be written.
-          action: "kvctl status says which voters do not answer: start them. When a majority of the disks is lost, see docs/RECOVERY.md."
+          action: "kvctl status says which voters do not answer: start them. When a majority of the disks is lost, see docs/guides/RECOVERY.md."
 
       - alert: QuoinNodeDown
         expr: up{job=~".*quoin.*"} == 0
@@ -84,7 +84,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "One {{ $labels.kind }} in a hundred takes longer than half a second."
-          action: "docs/PERFORMANCE.md says what a request waits for."
+          action: "docs/reference/PERFORMANCE.md says what a request waits for."
 
       - alert: QuoinRequestsRefused
         expr: sum by (job) (rate(quoin_http_responses_total{status="429"}[5m])) > 1

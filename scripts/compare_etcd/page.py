@@ -1,4 +1,4 @@
-"""docs/performance/COMPARISON.md and its pictures, from the figures of a run."""
+"""docs/reference/comparison/COMPARISON.md and its pictures, from the figures of a run."""
 
 import pathlib
 

@@ -1,4 +1,4 @@
-"""The few requests that the shop makes of a Quoin cluster; see docs/COORDINATION.md."""
+"""The few requests that the shop makes of a Quoin cluster; see docs/guides/COORDINATION.md."""
 
 import json
 import urllib.error

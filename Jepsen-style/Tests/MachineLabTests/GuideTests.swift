@@ -1,7 +1,7 @@
 import TestTraits
 import Testing
 
-@Suite("DRIVE-YOUR-OWN-MACHINE.md")
+@Suite("TESTING-STATE-MACHINES.md")
 struct GuideTests {
   @Test("the run of the guide finds the bug, and nothing in the sound queue", .optimized)
   func search() throws {

@@ -3,7 +3,7 @@
 ///
 /// The log says which level is in force (`Payload.level`), so a command means the same on every
 /// member, whatever build it runs: what a build can do beyond the level it does not do yet. The
-/// level never falls. docs/UPGRADING.md says how an operator raises it.
+/// level never falls. docs/guides/UPGRADING.md says how an operator raises it.
 public struct Level: Comparable, Hashable, Sendable, CustomStringConvertible {
   public let number: UInt8
 

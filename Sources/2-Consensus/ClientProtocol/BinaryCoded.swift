@@ -4,7 +4,8 @@ public import BinaryCodec
 /// between nodes, so a node that meets a version or a code it does not know refuses the whole
 /// value.
 ///
-/// Equal values have equal bytes. Integers are little-endian; docs/WIRE-FORMAT.md lists the fields.
+/// Equal values have equal bytes. Integers are little-endian; docs/internals/WIRE-FORMAT.md lists
+/// the fields.
 public protocol BinaryCoded {
   /// Appends the value without its version.
   func write(to writer: inout ByteWriter)

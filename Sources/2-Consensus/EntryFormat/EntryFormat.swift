@@ -7,7 +7,7 @@ public import RaftTypes
 /// term u64 | index u64 | log time u64 | kind u8 | length u32 | payload
 /// ```
 /// Integers are little-endian. Checksums belong to what surrounds the entry: the log's record, the
-/// peers' frame. Formats: docs/ON-DISK-FORMAT.md, docs/WIRE-FORMAT.md.
+/// peers' frame. Formats: docs/internals/ON-DISK-FORMAT.md, docs/internals/WIRE-FORMAT.md.
 public enum EntryFormat {
   /// Bytes before the payload.
   public static let headerSize = 29

@@ -73,7 +73,7 @@ enum Limits {
   /// The highest revision that a command may raise the store to: as many again stay below 2^53.
   static let raisedRevision: UInt64 = 1 << 52
   /// Service addresses of a cluster, and nodes that hold none of them for the time being. See
-  /// docs/ADDRESSES.md.
+  /// docs/guides/ADDRESSES.md.
   static let services = 256
   static let drainedNodes = 256
   /// Users and roles; a change of them is written out whole for the hash: with so many some 2 ms.

@@ -26,8 +26,8 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
 /// ```
 /// Little-endian; the length is that of the body; the last checksum is over the 12 bytes before it.
 /// The header has its own checksum because a damaged length would otherwise make the
-/// receiver wait for bytes that never come, instead of refusing at once. docs/WIRE-FORMAT.md is the
-/// reference.
+/// receiver wait for bytes that never come, instead of refusing at once.
+/// docs/internals/WIRE-FORMAT.md is the reference.
 package enum FrameFormat {
   /// Bytes before the body.
   package static let headerSize = 16

@@ -1,7 +1,7 @@
 internal import BinaryCodec
 
 /// The layout of a data directory, format version 2. All positions and names are here;
-/// docs/ON-DISK-FORMAT.md has the same with every field.
+/// docs/internals/ON-DISK-FORMAT.md has the same with every field.
 ///
 /// ```
 /// identity            cluster, node, disk incarnation; two copies in two sectors

@@ -37,7 +37,7 @@ package struct ConfigurationFile {
       throw .unreadable(file: path, reason: "\(error)")
     }
     guard let root = document?.mapping else {
-      throw .unreadable(file: path, reason: "it holds no keys; see docs/CONFIGURATION.md")
+      throw .unreadable(file: path, reason: "it holds no keys; see docs/reference/CONFIGURATION.md")
     }
     self.path = path
     self.text = text

@@ -33,8 +33,8 @@ package struct Limits: Hashable, Sendable {
   package var timeoutMillisecondsMost: UInt32 = 60_000
 
   /// Connections of all listeners: ten thousand clients that mostly wait, and some thousands more.
-  /// An idle one costs a few KiB here and its socket (docs/PERFORMANCE.md has the figure).
-  /// A node that may open fewer files takes fewer.
+  /// An idle one costs a few KiB here and its socket (docs/reference/PERFORMANCE.md has the
+  /// figure). A node that may open fewer files takes fewer.
   package var connections = 16_384
   /// Refused connections that stay open until their clients have read the refusal; more are closed
   /// without a word. They come out of the files that a node keeps for itself.

@@ -5,7 +5,7 @@ import Testing
 extension EndToEnd {
   @Suite("Administration through the client and kvctl")
   struct AdministrationTests {
-    @Test("the example of docs/LIBRARIES.md sets up a user who can log in")
+    @Test("the example of docs/guides/LIBRARIES.md sets up a user who can log in")
     func example() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         let client = cluster.client

@@ -3,7 +3,7 @@ import RaftTypes
 import Testing
 
 extension EndToEnd {
-  @Suite("docs/METRICS.md")
+  @Suite("docs/reference/METRICS.md")
   struct MetricsPageTests {
     private static let root = #filePath.split(separator: "/", omittingEmptySubsequences: false)
       .dropLast(4).joined(separator: "/")
@@ -19,7 +19,7 @@ extension EndToEnd {
         let leader = try #require(try await cluster.serves().leader)
         let page =
           try RawConnection(cluster.endpoint(Int(leader.number))).exchange(.metrics)?.text ?? ""
-        let document = Self.text("METRICS.md")
+        let document = Self.text("reference/METRICS.md")
         var told: Set<String> = []
         for match in page.matches(of: /# HELP (\w+) ([^\n]+)\n# TYPE \w+ (\w+)/) {
           let (_, name, help, type) = match.output
@@ -35,7 +35,7 @@ extension EndToEnd {
       "has every metric that an alert or the dashboard uses",
       arguments: ["alerts.yaml", "grafana.json"])
     func uses(file: String) throws {
-      let document = Self.text("METRICS.md")
+      let document = Self.text("reference/METRICS.md")
       for match in Self.text("monitoring/\(file)").matches(of: /quoin_[a-z_]+/) {
         let name = String(match.output).replacing(/_(bucket|count|sum)$/, with: "")
         #expect(document.contains("| `\(name)` |"), "\(name)")

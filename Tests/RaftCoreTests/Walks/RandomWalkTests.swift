@@ -31,8 +31,8 @@ struct RandomWalkTests {
   func churn(block: UInt64) throws { try walk(block, .churn) }
 
   // No progress is demanded: where two nodes lost the same entry's body, and the third has it only
-  // within a snapshot, nobody can lead until a person copies that snapshot (docs/RECOVERY.md). Seed
-  // 48 is such a walk.
+  // within a snapshot, nobody can lead until a person copies that snapshot
+  // (docs/guides/RECOVERY.md). Seed 48 is such a walk.
   @Test(
     "every disk rots, with a good copy somewhere: nothing is lost", .optimized, arguments: blocks)
   func rot(block: UInt64) throws { try walk(block, .allRot, heals: false) }

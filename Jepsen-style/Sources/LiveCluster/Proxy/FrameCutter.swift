@@ -1,5 +1,6 @@
-/// Cuts a stream of the peers' bytes into frames, by their lengths alone (docs/WIRE-FORMAT.md): the
-/// proxy must not depend on the code whose traffic it disturbs.
+/// Cuts a stream of the peers' bytes into frames, by their lengths alone
+/// (docs/internals/WIRE-FORMAT.md): the proxy must not depend on the code whose traffic it
+/// disturbs.
 struct FrameCutter {
   static let headerSize = 16
   static let raftKind: UInt8 = 3

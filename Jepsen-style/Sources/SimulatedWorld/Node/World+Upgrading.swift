@@ -6,8 +6,8 @@ internal import RaftTypes
 internal import Replica
 internal import WriteAheadLog
 
-// A cluster of the first release that is upgraded while it serves (docs/UPGRADING.md): one node
-// after the other comes back with the new program, and then an operator raises the level.
+// A cluster of the first release that is upgraded while it serves (docs/guides/UPGRADING.md): one
+// node after the other comes back with the new program, and then an operator raises the level.
 extension World {
   var foundingLevel: Level { swarm.levels == .newest ? .newest : .first }
 

@@ -1,9 +1,9 @@
 internal import Determinism
 internal import RaftTypes
 
-// The fast path after a process crashed (deviation from §5.2: docs/PAPER-MAP.md). When a process
-// dies, its kernel closes its connections at once, so a follower need not wait for an election
-// timeout.
+// The fast path after a process crashed (deviation from §5.2: docs/internals/PAPER-MAP.md). When a
+// process dies, its kernel closes its connections at once, so a follower need not wait for an
+// election timeout.
 //
 // It loosens the rule that a new leader exists only after a majority has not heard the old one for
 // an election timeout. The log's safety does not need that rule, but a lease does. So a leader

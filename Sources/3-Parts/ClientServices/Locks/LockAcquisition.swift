@@ -231,8 +231,8 @@ extension ClientError {
   fileprivate static func lockDenied(_ name: Bytes) -> ClientError {
     ClientError(
       .permissionDenied,
-      "this needs read and write permission for the prefix '\(String(decoding: name, as: UTF8.self))/' "
-        + "and for all keys of the lease; root can permit it: `kvctl role permit`",
+      "this needs read and write permission for all keys of the lease and for the prefix "
+        + "'\(String(decoding: name, as: UTF8.self))/'; root can permit it: `kvctl role permit`",
       outcome: .notApplied, retryable: false)
   }
 

@@ -90,7 +90,7 @@ enum MaintenanceService {
   static func downgrade(
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    throw Status(.unimplemented, "docs/UPGRADING.md says how this cluster goes back a version")
+    throw Status(.unimplemented, "to downgrade this cluster, see docs/guides/UPGRADING.md")
   }
 
   /// `grpc.health.v1.Health`: 1 is SERVING.

@@ -1,4 +1,4 @@
-// The dashboard: one page over the same API that everybody uses (docs/DASHBOARD.md).
+// The dashboard: one page over the same API that everybody uses (docs/guides/DASHBOARD.md).
 
 import { showAddresses } from "./addresses.js";
 import { showCluster } from "./cluster.js";

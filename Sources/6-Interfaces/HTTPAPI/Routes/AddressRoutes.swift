@@ -3,7 +3,7 @@ enum AddressRoutes {
   static let all = [
     Route(
       .get, "/v1/vip",
-      "this node's standing to the cluster's address ([VIRTUAL-IP.md](VIRTUAL-IP.md))",
+      "this node's standing to the cluster's address ([VIRTUAL-IP.md](../guides/VIRTUAL-IP.md))",
       [.timeout]
     ) { _, server, response in response.json.write(server.port.addressReport) },
     Route(.get, "/v1/vip/history", "who claimed the address, and when", [.timeout]) {

@@ -40,7 +40,7 @@ enum ClusterRoutes {
       .post, "/v1/cluster/upgrade",
       """
       `{"level":2}`: lets the cluster use what its newer programs can do; see \
-      [UPGRADING.md](UPGRADING.md)
+      [UPGRADING.md](../guides/UPGRADING.md)
       """
     ) { request, _ throws(ClientError) in
       .ask(.raiseLevel(to: try request.level("level")), .level)

@@ -1,10 +1,10 @@
 internal import ClientProtocol
 internal import ClientServices
 
-/// etcd's API as JSON. docs/ETCD.md says what it has.
+/// etcd's API as JSON. docs/guides/ETCD.md says what it has.
 enum EtcdRoutes {
   static let all = [
-    Route(.post, "/v3/{key}", "etcd's API as JSON ([ETCD](ETCD.md))", for: .anonymous) {
+    Route(.post, "/v3/{key}", "etcd's API as JSON ([ETCD](../guides/ETCD.md))", for: .anonymous) {
       request, _ throws(ClientError) in
       // It finds out by itself who asks, and refuses in etcd's words.
       return .run { DocumentAnswer(request, on: $0) }

@@ -25,7 +25,7 @@ enum RightsRoutes {
         .post, "/v1/auth/enable",
         """
         from now on users must sign in; `{"password":"…"}` makes the user root where there is \
-        none. See [USERS.md](USERS.md)
+        none. See [USERS.md](../guides/USERS.md)
         """, for: .root
       ) { request, limits throws(ClientError) in
         let body = try RightsBody(request.body, taking: [.password], like: #"{"password":"…"}"#)

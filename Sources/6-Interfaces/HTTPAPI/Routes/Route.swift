@@ -3,8 +3,8 @@ internal import ClientProtocol
 internal import ClientServices
 
 /// One thing that the API can be asked for, whole: how it is asked, what is made of the request,
-/// and how the answer looks. The page at `/`, OPTIONS, 405 and the tables of docs/API.md follow
-/// from it.
+/// and how the answer looks. The page at `/`, OPTIONS, 405 and the tables of docs/reference/API.md
+/// follow from it.
 ///
 /// A class, so that a request carries one reference to it.
 final class Route: Sendable {

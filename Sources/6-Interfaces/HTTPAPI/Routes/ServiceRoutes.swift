@@ -12,7 +12,7 @@ enum ServiceRoutes {
       .get, "/v1/addresses",
       """
       every service address with its `holder`, and how each node stands to it; see \
-      [ADDRESSES.md](ADDRESSES.md)
+      [ADDRESSES.md](../guides/ADDRESSES.md)
       """
     ) { _, _ throws(ClientError) in .ask(.services(.overview), .services) },
     Route(

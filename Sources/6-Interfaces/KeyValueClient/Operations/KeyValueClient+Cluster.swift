@@ -31,7 +31,7 @@ extension KeyValueClient {
   }
 
   /// Raises the cluster to the newest level that all its members' programs know, and returns it.
-  /// There is no way back; docs/UPGRADING.md says what it is good for.
+  /// There is no way back; docs/guides/UPGRADING.md says what it is good for.
   public func upgrade() async throws(ClientError) -> Level {
     let request = HTTPRequest(.post, "/v1/cluster/upgrade")
     // Where it was done already, nothing changes.

@@ -7,7 +7,7 @@ import RaftCore
 import RaftTypes
 import Replica
 
-// docs/METRICS.md lists them all, in the same words.
+// docs/reference/METRICS.md lists them all, in the same words.
 extension ClientGateway {
   func writeMetrics(to page: inout MetricsPage) {
     ProcessFacts.write(to: &page)

@@ -11,7 +11,7 @@ struct RecoverCommand: ParsableCommand {
     discussion: """
       Stop all nodes that are left, and name their data directories; on several machines, copy \
       them to one. A node whose disk comes back later belongs to the old epoch and is refused: \
-      wipe it and add it again. docs/RECOVERY.md tells the whole procedure.
+      wipe it and add it again. docs/guides/RECOVERY.md tells the whole procedure.
       """,
     subcommands: [Plan.self, Apply.self, RecoverAddress.self])
 

@@ -9,7 +9,7 @@ struct AddressCommand: AsyncParsableCommand {
     discussion: """
       One node at a time holds each address; when it fails, or its service does, another takes it \
       over. Every host says in its node.yaml (addresses.networks) which addresses may be put on \
-      it. docs/ADDRESSES.md has an example for each kind of cluster.
+      it. docs/guides/ADDRESSES.md has an example for each kind of cluster.
       """,
     subcommands: [
       List.self, AddressAdd.self, Remove.self, Move.self, AddressHistoryCommand.self,
