@@ -3,7 +3,7 @@ rule_files: [alerts.yaml]
 evaluation_interval: 15s
 
 tests:
-  - name: a cluster that is well is silent
+  - name: a healthy cluster fires no alerts
     interval: 15s
     input_series:
       - {series: 'up{job="quoin", instance="n1"}', values: 1x240}
@@ -21,7 +21,7 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS) or vector(0)', eval_time: 50m, exp_samples: [{labels: "{}", value: 0}]}
 
-  - name: no leader, after a moment in which there may be none
+  - name: no leader, after the grace period
     interval: 15s
     input_series:
       - {series: 'quoin_raft_has_leader{job="quoin", instance="n1"}', values: "1 1 0x10"}
@@ -33,10 +33,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: quoin}
             exp_annotations:
-              summary: The cluster has no leader, so nothing can be written.
-              action: "kvctl status says which voters do not answer: start them. When a majority of the disks is lost, see docs/guides/RECOVERY.md."
+              summary: The cluster has no leader and cannot accept writes.
+              action: "Start the voters that kvctl status shows as unreachable. If most disks are lost, see docs/guides/RECOVERY.md."
 
-  - name: a node is gone, and another must not follow
+  - name: one node down, no failure tolerance left
     interval: 15s
     input_series:
       - {series: 'up{job="quoin", instance="n2"}', values: "1 0x20"}
@@ -49,7 +49,7 @@ tests:
           - {labels: '{alertname="QuoinNodeDown"}', value: 1}
           - {labels: '{alertname="QuoinCannotLoseAnother"}', value: 1}
 
-  - name: a backup that is late, and one that was never wanted
+  - name: an overdue backup, and a cluster without backups
     interval: 1h
     input_series:
       - {series: 'quoin_raft_has_leader{job="quoin", instance="n1"}', values: 1x40}
@@ -65,7 +65,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuoinBackupLate"}', value: 1}
 
-  - name: leaders that do not last, a node that does not catch up, disks, memory, the address
+  - name: leader churn, a lagging node, disks, memory, the virtual IP
     interval: 15s
     input_series:
       - {series: 'quoin_raft_has_leader{job="quoin", instance="n1"}', values: 1x80}

@@ -9,8 +9,8 @@ enum ClusterRoutes {
     Route(
       .get, "/v1/cluster",
       """
-      leader, term, address, every node with its `remarks` for people, how many may still fail; \
-      with `Accept: text/event-stream` again whenever something changes
+      returns leader, term, VIP, failure tolerance and nodes with human-readable `remarks`; \
+      streams changes with `Accept: text/event-stream`
       """
     ) { request, limits throws(ClientError) in
       guard !request.fields.accepts.prefersEvents else {
@@ -19,18 +19,19 @@ enum ClusterRoutes {
       return try whole(request, limits)
     },
     Route(
-      .get, "/v1/cluster/leader", "`leader`, its `client` address, `term`",
+      .get, "/v1/cluster/leader", "returns `leader`, its `client` address and `term`",
       asks: status { $0.json.writeLeader(of: $1) }),
     Route(
-      .post, "/v1/cluster/leader/transfer", #"`{"to":3}`, or nothing for the best follower"#
+      .post, "/v1/cluster/leader/transfer",
+      #"`{"to":3}` transfers leadership; without a body, to the best follower"#
     ) { request, _ throws(ClientError) in
       .ask(.transferLeadership(to: try request.number("to").map { NodeID($0) }), .transferred)
     },
     Route(
       .get, "/v1/cluster/health",
       """
-      `healthy`: there is a leader, and one more voter may fail; 503 when it is not so. Only \
-      voters that answer the leader and keep up with its log count
+      `healthy` if there is a leader and quorum would survive one more failure, otherwise 503. \
+      Only reachable, caught-up voters count
       """,
       asks: status { response, status in
         response.head.status = status.isHealthy ? 200 : 503
@@ -38,14 +39,11 @@ enum ClusterRoutes {
       }),
     Route(
       .post, "/v1/cluster/upgrade",
-      """
-      `{"level":2}`: lets the cluster use what its newer programs can do; see \
-      [UPGRADING.md](../guides/UPGRADING.md)
-      """
+      #"`{"level":2}` raises the cluster level after a [rolling upgrade](../guides/UPGRADING.md)"#
     ) { request, _ throws(ClientError) in
       .ask(.raiseLevel(to: try request.level("level")), .level)
     },
-    Route(.get, "/v1/cluster/limits", "the limits of this node") { _, server, response in
+    Route(.get, "/v1/cluster/limits", "returns this node's limits") { _, server, response in
       response.json.write(server.limits)
     },
   ]

@@ -10,29 +10,30 @@ enum ElectionRoutes {
     Route(
       .post, "/v1/elections/{name}",
       """
-      `{"value":"host-1","ttl":"10s","wait":"30s"}`: stands for election; `name`, `value`, `token` \
-      and `lease` once it has won, or 409 when others led all the time
+      `{"value":"host-1","ttl":"10s","wait":"30s"}` campaigns; returns `name`, `value`, `token` \
+      and `lease` once elected, or 409 after `wait`
       """
     ) { request, limits throws(ClientError) in
       let wish = try LeaseWish(request.body, taking: [.value, .ttl, .wait], limits)
       return try LockRoutes.acquire(wish, for: request, limits, showsValue: true)
     },
     Route(
-      .get, "/v1/elections/{name}", "the leader's `value`, `token` and `lease`; 404 without one",
+      .get, "/v1/elections/{name}",
+      "returns the leader's `value`, `token` and `lease`; 404 if there is none",
       [.consistency]
     ) { request, _ throws(ClientError) in
       .ask(.read(request.queue.query, try request.consistency()), .leader(request.queue))
     },
     Route(
       .put, "/v1/elections/{name}",
-      #"`{"value":"…"}`: the leader says something else of itself; 412 when it leads no longer"#,
+      #"`{"value":"…"}` proclaims a new value; 412 if the caller is not the leader"#,
       [.token], asks: proclaim),
     Route(
-      .delete, "/v1/elections/{name}", "resigns; 412 when somebody else leads by now", [.token]
+      .delete, "/v1/elections/{name}", "resigns; 412 if another client is the leader", [.token]
     ) { request, _ throws(ClientError) in try LockRoutes.release(request) },
     Route(
       .get, "/v1/elections/{name}/watch",
-      "a line for the leader, and for each that follows: `token` is null while nobody leads"
+      "streams the leader, one line per change; `token` is null while there is none"
     ) { request, limits throws(ClientError) in
       let duration = try request.timeout(limits)
       return .run { ElectionResponse(request, on: $0, duration: duration) }

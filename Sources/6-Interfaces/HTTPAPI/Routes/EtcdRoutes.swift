@@ -4,16 +4,16 @@ internal import ClientServices
 /// etcd's API as JSON. docs/guides/ETCD.md says what it has.
 enum EtcdRoutes {
   static let all = [
-    Route(.post, "/v3/{key}", "etcd's API as JSON ([ETCD](../guides/ETCD.md))", for: .anonymous) {
+    Route(.post, "/v3/{key}", "[etcd's JSON gateway](../guides/ETCD.md)", for: .anonymous) {
       request, _ throws(ClientError) in
       // It finds out by itself who asks, and refuses in etcd's words.
       return .run { DocumentAnswer(request, on: $0) }
     },
     Route(
-      .get, "/version", "the version of etcd whose API this is", for: .anonymous,
+      .get, "/version", "the emulated etcd version", for: .anonymous,
       answers: describe(.version)),
     Route(
-      .get, "/health", "whether the node can serve etcd's clients", [.exclude, .serializable],
+      .get, "/health", "etcd-compatible health check", [.exclude, .serializable],
       for: .anonymous, answers: describe(.health)),
   ]
 

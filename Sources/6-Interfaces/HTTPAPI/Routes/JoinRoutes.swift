@@ -9,8 +9,8 @@ enum JoinRoutes {
     Route(
       .post, "/v1/cluster/join",
       """
-      `{"secret":"…"}`: uses up a token of `kvctl member token`, which alone is the right to ask; \
-      answers with the node's number and the cluster's authority, over TLS only
+      `{"secret":"…"}` redeems a single-use join token from `kvctl member token`; returns the node \
+      ID and the cluster CA. TLS only
       """, for: .anonymous
     ) { request, _ throws(ClientError) in
       let secret = try secret(request.body)

@@ -8,25 +8,24 @@ enum KeyRoutes {
     Route(
       .put, "/v1/kv/{key}",
       """
-      puts the body; `prev` answers what was there before. `If-Match: REVISION`, `If-Match: *`, \
-      `If-None-Match: REVISION` and `If-None-Match: *` are conditions: 412 and `current` when they \
-      do not hold
+      stores the body as the value. `If-Match` and `If-None-Match`, with a revision or `*`, make \
+      it conditional: a mismatch returns 412 and `current`
       """, [.lease, .timeToLive, .prev], body: .value, asks: put),
     Route(
       .get, "/v1/kv/{key}",
       """
-      `key`, `value`, `create_revision`, `mod_revision`, `version`, `lease`; the `ETag` is the \
-      revision of its last put. `raw`, or `Accept: application/octet-stream`, for the value alone; \
-      `revision` for the past; 304 when `If-None-Match` names the present revision. With `after` \
-      it waits for a change, and answers 304 when none comes
+      returns `key`, `value`, `create_revision`, `mod_revision`, `version` and `lease`; the `ETag` \
+      is `mod_revision`. `raw` or `Accept: application/octet-stream` returns only the value. 304 \
+      if `If-None-Match` matches, or if a long poll (`after`) times out
       """, [.raw, .revision, .consistency, .after, .wait], asks: get),
     Route(
-      .delete, "/v1/kv/{key}", #"`{"deleted":1,"revision":7}`, conditions and `prev` as above"#,
+      .delete, "/v1/kv/{key}",
+      #"deletes the key: `{"deleted":1,"revision":7}`; conditions and `prev` as for PUT"#,
       [.prev], asks: delete),
     Route(
       .post, "/v1/kv/{key}/add",
       """
-      `{"by":5}` adds to the whole number that the key holds, 0 if it does not exist, and answers \
+      `{"by":5}` atomically increments an integer value (0 if absent); returns \
       `{"value":12,"revision":7}`
       """, asks: add),
   ]

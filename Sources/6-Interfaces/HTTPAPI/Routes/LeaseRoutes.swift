@@ -10,22 +10,22 @@ enum LeaseRoutes {
   private static let leases = [
     Route(
       .post, "/v1/leases",
-      """
-      `{"ttl":"10s"}` grants a lease, `{"lease":4711,"ttl_ms":10000}`: its keys go when nobody \
-      renews it
-      """
+      #"`{"ttl":"10s"}` grants a lease; returns `{"lease":4711,"ttl_ms":10000}`"#
     ) { request, limits throws(ClientError) in
       let wish = try LeaseWish(request.body, taking: [.ttl], limits)
       return .write(.lease(.grant(id: nil, timeToLive: wish.timeToLive)), .lease)
     },
     Route(
       .post, "/v1/leases/renew",
-      #"`{"leases":[4711,4712]}`: `{"ttl_ms":[10000,0]}`, 0 for one that has ended"#
+      """
+      `{"leases":[4711,4712]}` renews several; returns `{"ttl_ms":[10000,0]}`, 0 meaning expired \
+      or revoked
+      """
     ) { request, _ throws(ClientError) in
       .write(.lease(.renew(try LeaseWish.list(request.body))), .renewedAll)
     },
     Route(
-      .post, "/v1/leases/{id}/renew", "its whole time begins anew; 404 when it has ended"
+      .post, "/v1/leases/{id}/renew", "renews the lease (keepalive); 404 if expired or revoked"
     ) { request, _ throws(ClientError) in
       let lease = try request.namedLease()
       return .write(.lease(.renew([lease])), .renewed(lease))
@@ -33,8 +33,8 @@ enum LeaseRoutes {
     Route(
       .get, "/v1/leases/{id}",
       """
-      `lease`, `ttl_ms`, what is `left_ms` of it, and 1,000 of its `keys`; `after` goes on behind \
-      the last one while there are `more`. `ttl_only` leaves the keys out
+      returns `lease`, `ttl_ms`, `left_ms` and up to 1,000 `keys`; while `more` is true, continue \
+      with `after`
       """, [.afterKey, .timeToLiveOnly, .consistency]
     ) { request, limits throws(ClientError) in
       let lease = try request.namedLease()
@@ -51,12 +51,12 @@ enum LeaseRoutes {
           .lease(lease, keysAfter: request.parameters[.afterKey] ?? []), try request.consistency()),
         .finding)
     },
-    Route(.delete, "/v1/leases/{id}", "ends it now, and deletes its keys") {
+    Route(.delete, "/v1/leases/{id}", "revokes the lease and deletes its keys") {
       request, _ throws(ClientError) in
       .write(.lease(.revoke(try request.namedLease())), .lease)
     },
     Route(
-      .get, "/v1/leases", "1,000 leases; `after` goes on behind the last one",
+      .get, "/v1/leases", "lists up to 1,000 leases; continue with `after`",
       [.afterLease, .consistency]
     ) { request, _ throws(ClientError) in
       let after = try request.parameters.number(.afterLease).map { LeaseID($0) }
@@ -68,7 +68,7 @@ enum LeaseRoutes {
     Route(
       .get, "/v1/operations/{name}",
       """
-      what became of the write with that `Idempotency-Key`: `outcome` is `applied`, `not_applied`, \
+      returns the `outcome` of the write with that `Idempotency-Key`: `applied`, `not_applied`, \
       `unknown` or `forgotten`
       """, [.sentAgo, .consistency]
     ) { request, _ throws(ClientError) in
@@ -78,7 +78,7 @@ enum LeaseRoutes {
     },
     Route(
       .post, "/v1/operations/{name}",
-      "the same, and settles what is unknown: a copy of the write that comes late is refused",
+      "like GET, but settles an unknown outcome: the write is rejected if it arrives later",
       [.sentAgo]
     ) { request, _ throws(ClientError) in
       let ago = try request.parameters.number(.sentAgo) ?? 0
@@ -92,11 +92,11 @@ enum LeaseRoutes {
 }
 
 extension Parameter {
-  fileprivate static let afterKey = Parameter("after", "the key before the first that is wanted")
+  fileprivate static let afterKey = Parameter("after", "continue after this key")
   fileprivate static let timeToLiveOnly = Parameter(
-    "ttl_only", "without the keys, and so without the need for a permission on them")
+    "ttl_only", "omit the keys; needs no permission on them")
   fileprivate static let afterLease = Parameter(
-    "after", "the lease before the first that is wanted")
+    "after", "continue after this lease")
 }
 
 extension Request {

@@ -10,18 +10,18 @@ enum LockRoutes {
     Route(
       .post, "/v1/locks/{name}",
       """
-      `{"ttl":"10s","wait":"30s"}`: `name`, `token` and `lease`, or 409 when it was not free in \
-      time; `slots` for a semaphore, `value` for whoever looks who holds it
+      `{"ttl":"10s","wait":"30s"}` acquires the lock; returns `name`, `lease` and the fencing \
+      `token`, or 409 after `wait`. `slots` makes it a semaphore; `value` describes the holder
       """
     ) { request, limits throws(ClientError) in
       let wish = try LeaseWish(request.body, taking: [.ttl, .wait, .slots, .value], limits)
       return try acquire(wish, for: request, limits)
     },
     Route(
-      .delete, "/v1/locks/{name}", "gives it back; 412 when somebody else holds it by now", [.token]
+      .delete, "/v1/locks/{name}", "releases the lock; 412 if another client holds it", [.token]
     ) { request, _ throws(ClientError) in try release(request) },
     Route(
-      .get, "/v1/locks/{name}", "who holds it, and who waits, in their order", [.consistency]
+      .get, "/v1/locks/{name}", "lists holders and waiters, in order", [.consistency]
     ) { request, _ throws(ClientError) in
       .ask(.read(request.queue.query, try request.consistency()), .queue(request.queue))
     },

@@ -6,30 +6,28 @@ internal import RaftTypes
 enum MemberRoutes {
   static let all = [
     Route(
-      .get, "/v1/cluster/members", "voters, learners, who is joining, and what they lack"
+      .get, "/v1/cluster/members", "lists voters, learners and joining members, with their lag"
     ) { _, _ in .ask(.membership, .members) },
     Route(
       .post, "/v1/cluster/members",
       """
       `{"id":4,"peer":"host:7380","client":"host:7379","disk":"d1f2e","learner":false,\
-      "replace":2}`; \
-      `disk` is what the new node's status calls its disk, the last two may be left out
+      "replace":2}` adds a member; `disk` comes from the new node's status; `learner` and \
+      `replace` are optional
       """
     ) { request, _ throws(ClientError) in
       .ask(.changeMembership(try MemberReader.read(request.body)), .members)
     },
-    Route(.delete, "/v1/cluster/members/{id}", "takes a member out", asks: change { .remove($0) }),
+    Route(.delete, "/v1/cluster/members/{id}", "removes a member", asks: change { .remove($0) }),
     Route(
-      .post, "/v1/cluster/members/{id}/promote", "a learner becomes a voter",
+      .post, "/v1/cluster/members/{id}/promote", "promotes a learner to voter",
       asks: change { .promote($0) }),
     Route(
-      .post, "/v1/cluster/members/{id}/demote", "a voter becomes a learner",
+      .post, "/v1/cluster/members/{id}/demote", "demotes a voter to learner",
       asks: change { .demote($0) }),
     Route(
       .post, "/v1/cluster/members/{id}/address",
-      """
-      `{"peer":"host:7380","client":"host:7379"}`: the member's machine has other addresses
-      """
+      #"`{"peer":"host:7380","client":"host:7379"}` updates a member's addresses"#
     ) { request, _ throws(ClientError) in
       let place = try MemberReader.readPlace(request.body, of: try member(of: request))
       return .ask(.changeMembership(.move([place])), .members)

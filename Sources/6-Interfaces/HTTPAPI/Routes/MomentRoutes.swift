@@ -9,8 +9,8 @@ enum MomentRoutes {
     Route(
       .get, "/v1/moment",
       """
-      `revision` and its `time_ms`, to the second: what the store was at `time_ms`, or when the \
-      revision `written` was
+      maps a time (`time_ms`) to a revision, or a revision (`written`) to its time, to the second; \
+      returns `revision` and `time_ms`
       """, [.time, .written, .consistency]
     ) { request, _ throws(ClientError) in
       let time = try request.parameters.number(.time)

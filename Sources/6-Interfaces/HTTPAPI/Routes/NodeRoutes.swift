@@ -7,12 +7,13 @@ internal import RaftTypes
 enum NodeRoutes {
   static let all = [
     // Answered at once, so any timeout is met.
-    Route(.get, "/v1/status", "this node: role, indexes, lag, disk, checks", [.timeout]) {
+    Route(.get, "/v1/status", "returns this node's role, indexes, lag, disk and checks", [.timeout])
+    {
       _, server, response in
       response.json.write(server.port.condition)
     },
     Route(
-      .get, "/livez", "200 while the process does its work; `verbose` for its checks", [.verbose],
+      .get, "/livez", "liveness probe: 200 while the process is working", [.verbose],
       for: .anonymous
     ) { request, server, response throws(ClientError) in
       let condition = server.port.condition
@@ -21,20 +22,20 @@ enum NodeRoutes {
     Route(
       .get, "/readyz",
       """
-      200 while it can answer clients: it knows a leader, and has applied all that this leader \
-      committed; `verbose` for its checks
+      readiness probe: 200 while the node knows a leader and has applied everything that leader \
+      committed
       """, [.verbose], for: .anonymous
     ) { request, server, response throws(ClientError) in
       let condition = server.port.condition
       try response.probe(condition.isReady, condition, verbose: request.parameters.flag(.verbose))
     },
-    Route(.get, "/metrics", "Prometheus text") { _, server, response in
+    Route(.get, "/metrics", "Prometheus metrics") { _, server, response in
       var page = MetricsPage()
       server.port.writeMetrics(to: &page)
       server.gauges.write(to: &page)
       response.body(page.bytes[...], .metrics)
     },
-    Route(.get, "/", "the routes and what each takes; the dashboard for a browser") {
+    Route(.get, "/", "lists routes and parameters; browsers get the dashboard") {
       request, _, response in
       if request.fields.accepts.prefersPage {
         response.show(.page)
@@ -42,7 +43,7 @@ enum NodeRoutes {
         response.json.writeRoutes()
       }
     },
-    Route(.get, "/dashboard/{file}", "what the dashboard consists of") {
+    Route(.get, "/dashboard/{file}", "the dashboard's static files") {
       request, _, response throws(ClientError) in
       guard let file = DashboardFile(named: request.key) else {
         throw ClientError(

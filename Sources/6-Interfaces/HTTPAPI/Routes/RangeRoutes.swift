@@ -9,13 +9,13 @@ enum RangeRoutes {
 
   static let all = [
     Route(
-      .get, "/v1/kv", "a page of keys: see below",
+      .get, "/v1/kv", "lists keys, one page at a time",
       [.keys] + range + [
         .itemLimit, .cursor, .byteLimit, .keysOnly, .countOnly, .order, .revision, .consistency,
       ], asks: read),
     Route(
       .delete, "/v1/kv",
-      "deletes the keys of a `prefix`, or from `start` to before `end`; with `all`, every key",
+      "deletes a `prefix`, the range from `start` to `end`, or `all` keys",
       range + [.all, .prev], asks: delete),
   ]
 

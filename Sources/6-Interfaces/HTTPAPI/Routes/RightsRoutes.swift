@@ -8,7 +8,7 @@ enum RightsRoutes {
   static let all =
     users + roles + [
       Route(
-        .get, "/v1/auth", "`enabled`: whether users must sign in; and as whom you ask"
+        .get, "/v1/auth", "returns whether authentication is `enabled`, and the current user"
       ) { request, _ throws(ClientError) in
         let name = request.caller?.name
         return .ask(
@@ -24,8 +24,8 @@ enum RightsRoutes {
       Route(
         .post, "/v1/auth/enable",
         """
-        from now on users must sign in; `{"password":"…"}` makes the user root where there is \
-        none. See [USERS.md](../guides/USERS.md)
+        enables [authentication and RBAC](../guides/USERS.md); `{"password":"…"}` creates the root \
+        user if missing
         """, for: .root
       ) { request, limits throws(ClientError) in
         let body = try RightsBody(request.body, taking: [.password], like: #"{"password":"…"}"#)
@@ -33,12 +33,12 @@ enum RightsRoutes {
           $0.enableAuthentication(rootPassword: body[.password], request.writeOptions, $1)
         }
       },
-      Route(.post, "/v1/auth/disable", "nobody needs to sign in any more") {
+      Route(.post, "/v1/auth/disable", "disables authentication") {
         _, _ throws(ClientError) in .write(.rights([.disable]), .rightsChanged)
       },
       Route(
         .post, "/v1/login",
-        #"`{"user":"ann","password":"…"}`: a `token` for `Authorization: Bearer`, until `end_ms`"#,
+        #"`{"user":"ann","password":"…"}` returns a bearer `token`, valid until `end_ms`"#,
         for: .anonymous
       ) { request, limits throws(ClientError) in
         let body = try RightsBody(
@@ -56,12 +56,15 @@ enum RightsRoutes {
     ]
 
   private static let users = [
-    Route(.get, "/v1/users", "users and their roles: all for root, else oneself") {
+    Route(.get, "/v1/users", "lists users and their roles; non-root users see only themselves") {
       _, _ throws(ClientError) in .ask(.examine(.rights, .linearizable), .users)
     },
     Route(
       .post, "/v1/users",
-      #"`{"name":"ann","password":"…","roles":["web"]}`; without a password: by certificate alone"#,
+      """
+      `{"name":"ann","password":"…","roles":["web"]}` creates a user; omit `password` for mTLS \
+      only
+      """,
       for: .root
     ) { request, limits throws(ClientError) in
       let body = try RightsBody(
@@ -71,12 +74,12 @@ enum RightsRoutes {
         $0.addUser(user, password: body[.password], roles: body.roles, request.writeOptions, $1)
       }
     },
-    Route(.delete, "/v1/users/{name}", "the user gets in no more, and open watches end") {
+    Route(.delete, "/v1/users/{name}", "deletes the user and cancels their watches") {
       request, _ throws(ClientError) in .write(.rights([.removeUser(request.name)]), .rightsChanged)
     },
     Route(
       .post, "/v1/users/{name}/password",
-      #"`{"password":"…"}`: another one; the user's tokens end"#,
+      #"`{"password":"…"}` changes the password and invalidates the user's tokens"#,
       for: .root
     ) { request, limits throws(ClientError) in
       let body = try RightsBody(request.body, taking: [.password], like: #"{"password":"…"}"#)
@@ -84,33 +87,34 @@ enum RightsRoutes {
         $0.setPassword(of: request.name, to: body[.password] ?? [], request.writeOptions, $1)
       }
     },
-    Route(.post, "/v1/users/{name}/grant", #"`{"role":"web"}`: the user gets the role"#) {
+    Route(.post, "/v1/users/{name}/grant", #"`{"role":"web"}` grants the role"#) {
       request, _ throws(ClientError) in
       .write(.rights([try .grant(role: request.role(), to: request.name)]), .rightsChanged)
     },
-    Route(.post, "/v1/users/{name}/revoke", #"`{"role":"web"}`: the user loses the role"#) {
+    Route(.post, "/v1/users/{name}/revoke", #"`{"role":"web"}` revokes the role"#) {
       request, _ throws(ClientError) in
       .write(.rights([try .revoke(role: request.role(), from: request.name)]), .rightsChanged)
     },
   ]
 
   private static let roles = [
-    Route(.get, "/v1/roles", "roles and what they may do: all for root, else one's own") {
+    Route(.get, "/v1/roles", "lists roles and their permissions; non-root users see only their own")
+    {
       _, _ throws(ClientError) in .ask(.examine(.rights, .linearizable), .roles)
     },
-    Route(.post, "/v1/roles", #"`{"name":"web"}`: a role, which may do nothing yet"#) {
+    Route(.post, "/v1/roles", #"`{"name":"web"}` creates a role without permissions"#) {
       request, _ throws(ClientError) in
       let body = try RightsBody(request.body, taking: [.name], like: #"{"name":"web"}"#)
       return .write(.rights([try .addRole(body.text(.name))]), .rightsChanged)
     },
-    Route(.delete, "/v1/roles/{name}", "all users lose it") {
+    Route(.delete, "/v1/roles/{name}", "deletes the role and revokes it from all users") {
       request, _ throws(ClientError) in .write(.rights([.removeRole(request.name)]), .rightsChanged)
     },
     Route(
       .post, "/v1/roles/{name}/permit",
       """
-      `{"prefix":"web/","access":"readwrite"}`: what the role may do with these keys; or `key`, or \
-      `start` and `end`; `access` is read, write or readwrite
+      `{"prefix":"web/","access":"readwrite"}` grants `read`, `write` or `readwrite` on a \
+      `prefix`, a `key`, or `start` to `end`
       """
     ) { request, _ throws(ClientError) in
       let body = try RightsBody(
@@ -121,7 +125,7 @@ enum RightsRoutes {
     },
     Route(
       .post, "/v1/roles/{name}/forbid",
-      #"`{"prefix":"web/"}`: takes back what was permitted for exactly these keys"#
+      #"`{"prefix":"web/"}` revokes the permission on exactly that range"#
     ) { request, _ throws(ClientError) in
       let body = try RightsBody(
         request.body, taking: [.key, .prefix, .start, .end], like: #"{"prefix":"web/"}"#)

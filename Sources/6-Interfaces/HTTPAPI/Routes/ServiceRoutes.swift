@@ -11,24 +11,27 @@ enum ServiceRoutes {
     Route(
       .get, "/v1/addresses",
       """
-      every service address with its `holder`, and how each node stands to it; see \
-      [ADDRESSES.md](../guides/ADDRESSES.md)
+      lists [service addresses](../guides/ADDRESSES.md), each with its `holder` and per-node \
+      status
       """
     ) { _, _ throws(ClientError) in .ask(.services(.overview), .services) },
     Route(
       .post, "/v1/addresses",
-      #"`{"address":"10.0.0.50","name":"web","policy":"spread"}` defines one, or changes it"#
+      """
+      `{"address":"10.0.0.50","name":"web","policy":"spread"}` creates or updates a service \
+      address
+      """
     ) { request, _ throws(ClientError) in
       let service = try ServiceReader.read(request.body)
       return .write(.service(.define(service)), .serviceChanged)
     },
-    Route(.delete, "/v1/addresses/{address}", "removes it: its holder lets go of it") {
+    Route(.delete, "/v1/addresses/{address}", "releases and removes the address") {
       request, _ throws(ClientError) in
       .write(.service(.remove(try request.address())), .serviceChanged)
     },
     Route(
       .post, "/v1/addresses/{address}/move",
-      #"`{"to":2}`: that node gets it, as soon as it can hold it"#, for: .root
+      #"`{"to":2}` moves the address once that node can hold it"#, for: .root
     ) { request, limits throws(ClientError) in
       guard let node = try request.number("to"), node > 0 else {
         throw .badRequest(#"the body is {"to":N}, N being the node that is to get it"#)
@@ -40,14 +43,14 @@ enum ServiceRoutes {
     },
     Route(
       .post, "/v1/cluster/members/{id}/drain",
-      "leadership and addresses leave that member, and none comes until `undrain`", for: .root
+      "moves leadership and addresses off the member until `undrain`", for: .root
     ) { request, limits throws(ClientError) in
       let node = try request.member()
       return try request.serve(limits, as: .serviceChanged) {
         $0.changeAddresses(.drain(node, true), naming: node, request.writeOptions, $1)
       }
     },
-    Route(.post, "/v1/cluster/members/{id}/undrain", "the member takes its part again") {
+    Route(.post, "/v1/cluster/members/{id}/undrain", "returns a drained member to service") {
       request, _ throws(ClientError) in
       .write(.service(.drain(try request.member(), false)), .serviceChanged)
     },

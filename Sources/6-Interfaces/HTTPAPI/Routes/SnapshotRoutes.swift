@@ -8,13 +8,12 @@ enum SnapshotRoutes {
   static let all = [
     Route(
       .post, "/v1/snapshot",
-      "every node writes a snapshot of the same index; answers when this one has"
+      "snapshots every node at the same index; returns when this node has finished"
     ) { _, _ in .ask(.takeSnapshot, .snapshot) },
     Route(
       .get, "/v1/snapshot",
-      """
-      the file of this node's newest snapshot, or of `term` and `index`, from `offset` on
-      """, [.term, .index, .offset], downloads: wish),
+      "downloads this node's latest snapshot, or the one at `term` and `index`",
+      [.term, .index, .offset], downloads: wish),
   ]
 
   private static func wish(_ request: Request) throws(ClientError) -> SnapshotWish {

@@ -5,13 +5,13 @@ internal import JSONText
 /// Several keys at once, and the history of all.
 enum TransactionRoutes {
   static let all = [
-    Route(.post, "/v1/txn", "a transaction: see below") { request, limits throws(ClientError) in
+    Route(.post, "/v1/txn", "runs a transaction") { request, limits throws(ClientError) in
       var reader = TransactionReader(request.body, limits)
       return .write(.transaction(try reader.read()), .transaction)
     },
     Route(
       .post, "/v1/compact",
-      #"`{"revision":90}`: versions that were replaced up to there are given up"#
+      #"`{"revision":90}` compacts the MVCC history up to that revision"#
     ) { request, _ throws(ClientError) in
       guard let revision = try request.number("revision") else {
         throw .badRequest("the body must be {\"revision\":R}")
@@ -21,8 +21,8 @@ enum TransactionRoutes {
     Route(
       .post, "/v1/revision",
       """
-      `{"revision":5000000}`: revisions go on behind that one, 2^52 at most, and all history is \
-      given up; nothing happens if they are further already
+      `{"revision":5000000}` bumps the revision (at most 2^52) and discards all history; no effect \
+      if the store is already past it
       """
     ) { request, _ throws(ClientError) in
       guard let revision = try request.number("revision") else {

@@ -9,8 +9,8 @@ enum WatchRoutes {
     Route(
       .get, "/v1/watch",
       """
-      changes of a `key`, a `prefix`, or from `start` to before `end`, a JSON line for each \
-      revision; with `Accept: text/event-stream` as server-sent events
+      streams changes to a `key`, `prefix` or range, one JSON line per revision; server-sent \
+      events with `Accept: text/event-stream`
       """,
       [
         .key, .prefix, .start, .end, .from, .prev, .putsOnly, .deletesOnly, .progress,

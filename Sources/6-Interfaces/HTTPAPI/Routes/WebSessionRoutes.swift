@@ -11,25 +11,22 @@ enum WebSessionRoutes {
     Route(
       .post, root,
       """
-      `{"ttl":"30m","user":"ann","value":"…"}`: a new session, all of it optional; its `id` is for \
-      a cookie, and cannot be guessed
+      `{"ttl":"30m","user":"ann","value":"…"}` (all optional) creates a web session; its \
+      unguessable `id` suits a cookie
       """, asks: create),
     Route(
       .get, root + "/{id}",
-      """
-      `id`, `user`, `value` and `revision`; counts as a use: the session ends when nobody has used \
-      it for its `ttl`
-      """, asks: read),
+      "returns `id`, `user`, `value` and `revision`, and resets the idle timeout (`ttl`)",
+      asks: read),
     Route(
       .put, root + "/{id}",
       """
-      `{"value":"…"}`: replaces the value, and counts as a use; with `If-Match: REVISION` only if \
-      nobody else did
+      `{"value":"…"}` replaces the value and resets the idle timeout; accepts `If-Match: REVISION`
       """,
       conditions: true, asks: change),
-    Route(.delete, root + "/{id}", "ends it: log out", asks: end),
+    Route(.delete, root + "/{id}", "deletes the session (logout)", asks: end),
     Route(
-      .delete, root, #"ends every session of a `user`: `{"ended":3,"revision":9}`"#, [.user],
+      .delete, root, #"deletes all sessions of a `user`: `{"ended":3,"revision":9}`"#, [.user],
       asks: endAll),
   ]
 
@@ -117,7 +114,7 @@ enum WebSessionRoutes {
 }
 
 extension Parameter {
-  fileprivate static let user = Parameter("user", "whose sessions")
+  fileprivate static let user = Parameter("user", "the sessions' owner")
 }
 
 extension JSONWriter {

@@ -48,20 +48,20 @@ final class Gauges {
     page.counter(
       "quoin_http_connections_accepted_total", "Connections accepted.", connectionsAccepted)
     page.counter(
-      "quoin_http_connections_refused_total", "Connections refused for lack of room.",
+      "quoin_http_connections_refused_total", "Connections rejected at the connection limit.",
       connectionsRefused)
     page.counter(
-      "quoin_http_connections_cut_total", "Connections cut off for being slow.", connectionsCut)
-    page.gauge("quoin_http_requests_in_flight", "Requests with the node.", Double(inFlight))
+      "quoin_http_connections_cut_total", "Connections closed for being too slow.", connectionsCut)
+    page.gauge("quoin_http_requests_in_flight", "Requests awaiting a response.", Double(inFlight))
     page.gauge(
-      "quoin_http_refusals_waiting", "Answers 429 that wait for their turn.",
+      "quoin_http_refusals_waiting", "429 responses delayed by rate limiting.",
       Double(refusalsWaiting))
     page.gauge("quoin_http_downloads", "Snapshots being downloaded.", Double(downloads))
     page.gauge(
-      "quoin_http_body_bytes", "Bytes held of request bodies, and of answers out of turn.",
+      "quoin_http_body_bytes", "Buffered bytes of request bodies and queued pipelined responses.",
       Double(heldBytes))
     page.gauge(
-      "quoin_http_unsent_bytes", "Bytes of answers that lagging clients have not taken.",
+      "quoin_http_unsent_bytes", "Response bytes buffered for slow clients.",
       Double(unsentBytes))
     page.counter("quoin_http_received_bytes_total", "Bytes received.", receivedBytes)
     page.counter("quoin_http_sent_bytes_total", "Bytes sent.", sentBytes)
@@ -70,7 +70,7 @@ final class Gauges {
       page.sample("quoin_http_responses_total", labels: "status=\"\(status)\"", Double(count))
     }
     let name = "quoin_http_request_seconds"
-    page.begin(name, "From a request's last byte to the node's answer.", type: "histogram")
+    page.begin(name, "Latency from a request's last byte to its response.", type: "histogram")
     reads.write(name, labels: "kind=\"read\"", to: &page)
     writes.write(name, labels: "kind=\"write\"", to: &page)
   }

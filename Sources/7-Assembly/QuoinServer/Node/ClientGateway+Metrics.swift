@@ -14,30 +14,30 @@ extension ClientGateway {
     processMetrics?(&page)
     guard let loop = replica else { return }
     loop.turnTimes.write(
-      "quoin_loop_turn_seconds", "Length of the replica loop's turns.", to: &page)
+      "quoin_loop_turn_seconds", "Duration of event-loop iterations.", to: &page)
     loop.logTimes.write(
-      "quoin_log_sync_seconds", "How long the disk took to make entries durable.", to: &page)
+      "quoin_log_sync_seconds", "Latency of syncing log entries to disk.", to: &page)
     if let free = directory.flatMap(FreeSpace.bytes) {
-      page.gauge("quoin_disk_free_bytes", "Free space where the node's data is.", Double(free))
+      page.gauge("quoin_disk_free_bytes", "Free space on the data volume.", Double(free))
     }
     page.gauge(
       "quoin_backup_timestamp_seconds",
-      "When this node last saved a snapshot as a backup, or gave one away, since 1970; 0: never.",
+      "Unix time of this node's last backup or snapshot download; 0 if none.",
       max(Double(backupTime), Double(backups?.made ?? 0)))
     page.gauge(
       "quoin_backup_failing",
-      "1 while this node's backups are not restorable, not up to date, or not copied.",
+      "1 while this node's backups are unrestorable, stale or not copied.",
       backups?.failure == nil ? 0 : 1)
     page.gauge(
       "quoin_certificate_end_timestamp_seconds",
-      "When the first certificate that this node needs ends, since 1970; 0: it has none.",
+      "Unix time when this node's first certificate expires; 0 if it has none.",
       security?.end ?? 0)
     page.gauge(
       "quoin_requests_open",
       "Streams, lock waiters and multi-step requests in progress, including their cleanup.",
       Double(services?.openContexts ?? 0))
     page.gauge(
-      "quoin_watches", "Open watches and waits for a change.",
+      "quoin_watches", "Open watches and long polls.",
       Double(max(port.subscriptionCount, loop.replica.watchCount)))
     write(loop.replica, to: &page)
   }
@@ -52,53 +52,56 @@ extension ClientGateway {
     if replica.state.core.isLeader {
       page.gauge(
         "quoin_cluster_can_lose",
-        "Voters that may fail before writes stop; the leader alone knows, and says it.",
+        "Voters that can fail without losing quorum. Leader only.",
         Double(replica.state.core.spareVoters))
     }
-    page.gauge("quoin_raft_last_index", "End of the log.", Double(status.lastIndex.number))
-    page.gauge("quoin_raft_commit_index", "Committed entries.", Double(status.commitIndex.number))
-    page.gauge("quoin_raft_applied_index", "Applied entries.", Double(status.appliedIndex.number))
+    page.gauge("quoin_raft_last_index", "Last log index.", Double(status.lastIndex.number))
     page.gauge(
-      "quoin_raft_snapshot_index", "Newest snapshot.", Double(status.snapshotIndex.number))
+      "quoin_raft_commit_index", "Last committed log index.", Double(status.commitIndex.number))
+    page.gauge(
+      "quoin_raft_applied_index", "Last applied log index.", Double(status.appliedIndex.number))
+    page.gauge(
+      "quoin_raft_snapshot_index", "Index of the latest snapshot.",
+      Double(status.snapshotIndex.number))
     page.counter(
-      "quoin_lease_reads_total", "Reads answered from a lease, without a round.",
+      "quoin_lease_reads_total", "Lease reads, served without a quorum round trip.",
       replica.leaseReads)
     page.counter(
-      "quoin_recalled_entries_total", "Entries read back from the log's files.",
+      "quoin_recalled_entries_total", "Log entries read back from disk.",
       replica.recalledEntries)
-    page.gauge("quoin_store_revision", "Revision of the store.", Double(status.revision.number))
-    page.gauge("quoin_store_keys", "Keys that exist.", Double(status.keys))
+    page.gauge("quoin_store_revision", "Current revision.", Double(status.revision.number))
+    page.gauge("quoin_store_keys", "Live keys.", Double(status.keys))
     page.gauge(
-      "quoin_store_bytes", "Bytes of the keys that exist and of their values.",
+      "quoin_store_bytes", "Size of live keys and values.",
       Double(replica.state.store.statistics.keyValueBytes))
     page.gauge(
-      "quoin_store_history_bytes", "Bytes of old versions that can be read.",
+      "quoin_store_history_bytes", "Size of the MVCC history.",
       Double(replica.state.store.statistics.historyBytes))
     page.gauge(
-      "quoin_store_history_records", "Old versions and tombstones that can be read.",
+      "quoin_store_history_records", "Old versions and tombstones in the MVCC history.",
       Double(replica.state.store.statistics.historyRecords))
     page.gauge(
-      "quoin_store_held_versions", "Versions dropped that somebody may still be reading.",
+      "quoin_store_held_versions", "Compacted versions still held for readers.",
       Double(replica.state.store.heldVersions))
     writeHealth(of: replica, to: &page)
   }
 
   private func writeHealth(of replica: Replica, to page: inout MetricsPage) {
     page.gauge(
-      "quoin_disk_log_bytes", "Bytes of log segments in use.",
+      "quoin_disk_log_bytes", "Size of log segments in use.",
       Double(replica.ownStatus.diskBytes))
     page.gauge(
-      "quoin_memory_short", "1 while the node has reached its memory limit.",
+      "quoin_memory_short", "1 while the node is at its memory limit.",
       replica.memoryIsShort ? 1 : 0)
-    page.gauge("quoin_disk_full", "1 while the disk refuses writes.", replica.isDiskFull ? 1 : 0)
+    page.gauge("quoin_disk_full", "1 while the disk is full.", replica.isDiskFull ? 1 : 0)
     page.gauge(
       "quoin_vip_held", "1 while this node holds the virtual IP.", replica.holdsAddress ? 1 : 0)
     guard address?.report.mode != AddressReport.Mode.none else { return }
     page.gauge(
-      "quoin_vip_lacking", "1 while this node leads and does not get the virtual IP.",
+      "quoin_vip_lacking", "1 while this node is leader but cannot acquire the virtual IP.",
       replica.addressAbsence == nil ? 0 : 1)
     page.gauge(
-      "quoin_vip_obstructed", "1 while this host's state keeps it from holding the virtual IP.",
+      "quoin_vip_obstructed", "1 while a problem on this host prevents holding the virtual IP.",
       replica.addressObstacle == nil ? 0 : 1)
     addressReport.write(to: &page)
   }

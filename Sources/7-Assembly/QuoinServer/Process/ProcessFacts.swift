@@ -11,8 +11,8 @@ package enum ProcessFacts {
 
   static func write(to page: inout MetricsPage) {
     let version = String(cString: process_version())
-    page.begin("quoin_build_info", "1 for the version that runs.", type: "gauge")
+    page.begin("quoin_build_info", "Always 1, labelled with the version.", type: "gauge")
     page.sample("quoin_build_info", labels: "version=\"\(version)\"", 1)
-    page.gauge("quoin_start_time_seconds", "When the process began, since 1970.", Double(start))
+    page.gauge("quoin_start_time_seconds", "Unix time when the process started.", Double(start))
   }
 }

@@ -29,8 +29,8 @@ enum Heap {
   static func write(to page: inout MetricsPage) {
     guard let holdings else { return }
     page.gauge(
-      "quoin_heap_allocated_bytes", "Memory that the node uses.", Double(holdings.allocated))
+      "quoin_heap_allocated_bytes", "Allocated heap memory.", Double(holdings.allocated))
     page.gauge(
-      "quoin_heap_resident_bytes", "Memory that its heap takes.", Double(holdings.resident))
+      "quoin_heap_resident_bytes", "Resident heap memory.", Double(holdings.resident))
   }
 }
