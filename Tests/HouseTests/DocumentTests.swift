@@ -7,7 +7,8 @@ struct DocumentTests {
     let docs =
       (try? FileManager.default.subpathsOfDirectory(
         atPath: "\(SourceTree.house.root)/docs")) ?? []
-    return ["README.md"] + docs.filter { $0.hasSuffix(".md") }.sorted().map { "docs/\($0)" }
+    return ["README.md", "CHANGELOG.md"]
+      + docs.filter { $0.hasSuffix(".md") }.sorted().map { "docs/\($0)" }
   }()
 
   @Test("every file that a document names exists", arguments: documents)
@@ -15,6 +16,20 @@ struct DocumentTests {
     let names = DocumentReader.names(in: SourceTree.house.text(of: document), at: document)
     for name in names where !SourceTree.house.has(name) {
       Issue.record("\(document) names \(name)")
+    }
+  }
+
+  @Test("every heading that a link names exists", arguments: documents)
+  func anchors(document: String) {
+    let house = SourceTree.house
+    let folder = document.split(separator: "/").dropLast().map { "\($0)/" }.joined()
+    for link in house.text(of: document).matches(of: /\]\(([^):#]*)#([^)]+)\)/) {
+      let page = house.text(of: link.1.isEmpty ? document : folder + link.1)
+      let anchors = page.split(separator: "\n").filter { $0.hasPrefix("#") }.map { heading in
+        heading.drop { $0 == "#" || $0 == " " }.lowercased().replacing(" ", with: "-")
+          .filter { $0.isLetter || $0.isNumber || $0 == "-" || $0 == "_" }
+      }
+      #expect(anchors.contains(String(link.2)), "\(document) links to \(link.1)#\(link.2)")
     }
   }
 
@@ -61,7 +76,7 @@ struct DocumentTests {
 
   @Test("every example in Swift, in documents and docstrings, is one that the gate compiles")
   func examples() {
-    let pages = ["README.md", "Jepsen-style/README.md"] + Self.documents
+    let pages = ["Jepsen-style/README.md"] + Self.documents
     var shown = pages.map { page in
       (page, ExampleReader.examples(inDocument: SourceTree.house.text(of: page)))
     }

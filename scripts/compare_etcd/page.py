@@ -47,7 +47,7 @@ scripts/compare-etcd --rows sizes,lz4,leases,soak --continue  # other tables
 - **Validation.** A failed request, short response, revision mismatch or node crash aborts a run.
   The soak test counts failures instead.
 - **Soak test.** History is compacted to 1,000 revisions every 5 s. A sleeping process on each CPU
-  detects machine pauses ("away").
+  detects machine pauses.
 - **Slow syncs.** A preloaded library delays each `fdatasync` and `fsync`, for Quoin only. Another
   disables LZ4 for its rows.
 - **Restart.** All nodes get SIGTERM and start together, with a warm page cache. Timing runs from
