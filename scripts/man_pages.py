@@ -1,4 +1,4 @@
-"""Writes the manual pages of the programs, from what these say of themselves with --help.
+"""Generates the man pages of the binaries from their --help output.
 
 usage: man_pages.py PROGRAMS DIRECTORY
 """
@@ -12,36 +12,37 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-# What the parser of kvctl tells of a command, and of an argument.
-Told = dict[str, Any]
+# A command or an argument in the output of kvctl --experimental-dump-help.
+Entry = dict[str, Any]
 
 
 def escaped(text: str) -> str:
-    """The text as roff prints it: a backslash is a letter, a dash can be copied."""
+    """Escapes text for roff, so that backslashes and dashes print literally."""
     text = text.replace("\\", "\\e").replace("-", "\\-")
     return "\n".join("\\&" + line if line[:1] in {".", "'"} else line for line in text.split("\n"))
 
 
-def told_by(program: pathlib.Path, *arguments: str) -> str:
-    """What a program prints."""
+def output_of(program: pathlib.Path, *arguments: str) -> str:
+    """Runs a binary and returns its output."""
     run = subprocess.run([program, *arguments], check=True, capture_output=True, text=True)
     return run.stdout or run.stderr
 
 
 def head(name: str, section: int, version: str, summary: str) -> Iterator[str]:
-    """The beginning of every page."""
+    """The title and NAME section of a page."""
     date = time.strftime("%Y-%m-%d", time.gmtime(int(os.environ.get("SOURCE_DATE_EPOCH", "0"))))
     yield f'.TH {name.upper()} {section} {date} "quoin {version}" "Quoin"'
     yield f".SH NAME\n{name} \\- {escaped(summary)}"
 
 
 def paragraphs(text: str) -> Iterator[str]:
-    """Blocks of text, each as a paragraph."""
+    """One paragraph per block of text. Examples keep their line breaks."""
     for block in text.split("\n\n"):
-        yield ".PP\n" + escaped(block.strip())
+        body = escaped(block.strip())
+        yield f".PP\n.nf\n{body}\n.fi" if block.startswith("Examples:") else f".PP\n{body}"
 
 
-def label(argument: Told) -> str:
+def label(argument: Entry) -> str:
     """An argument as it is typed."""
     value = f"\\fI{escaped(argument.get('valueName', ''))}\\fR"
     if argument["kind"] == "positional":
@@ -53,8 +54,8 @@ def label(argument: Told) -> str:
     return ", ".join(names) + ("" if argument["kind"] == "flag" else f" {value}")
 
 
-def synopsis(command: Told, path: str) -> str:
-    """The command with what it must be given."""
+def synopsis(command: Entry, path: str) -> str:
+    """The command with its positional arguments and required options."""
     words = [f"\\fB{escaped(path)}\\fR"]
     for argument in command.get("arguments", []):
         if argument["kind"] == "positional":
@@ -65,10 +66,15 @@ def synopsis(command: Told, path: str) -> str:
     return " ".join([*words, "[options]"])
 
 
-def explained(command: Told, common: set[str]) -> Iterator[str]:
-    """The arguments of a command, but for those that are explained elsewhere."""
+def identity(argument: Entry) -> str:
+    """Distinguishes options that share a name but differ in meaning, such as --timeout."""
+    return f"{label(argument)} {argument.get('abstract')} {argument.get('defaultValue')}"
+
+
+def explained(command: Entry, common: set[str]) -> Iterator[str]:
+    """The arguments of a command, except the common options."""
     for argument in command.get("arguments", []):
-        if not argument["shouldDisplay"] or label(argument) in common:
+        if not argument["shouldDisplay"] or identity(argument) in common:
             continue
         yield f".TP\n{label(argument)}"
         yield escaped(" ".join(argument.get("abstract", "").split()))
@@ -80,8 +86,8 @@ def explained(command: Told, common: set[str]) -> Iterator[str]:
             yield escaped(" ".join(more.split()))
 
 
-def leaves(command: Told, path: str = "") -> Iterator[tuple[str, Told]]:
-    """Every command that does something, with all its words."""
+def leaves(command: Entry, path: str = "") -> Iterator[tuple[str, Entry]]:
+    """Every leaf command, with its full name."""
     path = f"{path} {command['commandName']}".strip()
     below = [one for one in command.get("subcommands", []) if one["commandName"] != "help"]
     if not below:
@@ -90,29 +96,31 @@ def leaves(command: Told, path: str = "") -> Iterator[tuple[str, Told]]:
         yield from leaves(one, path)
 
 
-def command_line(told: Told, version: str) -> Iterator[str]:
-    """kvctl(1): one section for all commands, and what they share explained once."""
-    commands = list(leaves(told))
-    seen: dict[str, tuple[int, Told]] = {}
+def command_line(root: Entry, version: str) -> Iterator[str]:
+    """kvctl(1): one section for all commands, with their common options listed once."""
+    commands = list(leaves(root))
+    seen: dict[str, tuple[int, Entry]] = {}
     for _, command in commands:
         for argument in command.get("arguments", []):
-            count = seen.get(label(argument), (0, argument))[0]
-            seen[label(argument)] = (count + 1, argument)
+            count = seen.get(identity(argument), (0, argument))[0]
+            seen[identity(argument)] = (count + 1, argument)
     common = {
         name: argument
         for name, (count, argument) in seen.items()
         if count > len(commands) / 2 and argument["kind"] != "positional"
     }
-    yield from head("kvctl", 1, version, told["abstract"].rstrip("."))
+    yield from head("kvctl", 1, version, root["abstract"].rstrip("."))
     yield ".SH SYNOPSIS\n\\fBkvctl\\fR \\fIcommand\\fR [options]"
     yield ".SH DESCRIPTION"
-    yield from paragraphs(told.get("discussion", ""))
-    yield ".SH OPTIONS OF EVERY COMMAND"
+    yield from paragraphs(root.get("discussion", ""))
+    yield ".SH COMMON OPTIONS"
     yield from explained({"arguments": list(common.values())}, set())
     yield ".SH COMMANDS"
     for path, command in commands:
         yield f".SS {synopsis(command, path)}"
         yield from paragraphs(command.get("abstract", ""))
+        if aliases := command.get("aliases"):
+            yield escaped(f"Alias: {', '.join(aliases)}.")
         if more := command.get("discussion"):
             yield from paragraphs(more)
         yield from explained(command, set(common))
@@ -120,7 +128,7 @@ def command_line(told: Told, version: str) -> Iterator[str]:
 
 
 def daemon(name: str, text: str, version: str, others: str) -> Iterator[str]:
-    """A program whose help is one page of text."""
+    """The page of a binary whose help is plain text."""
     title, _, rest = text.strip().partition("\n")
     yield from head(name, 8, version, title.partition(": ")[2])
     yield f".SH DESCRIPTION\n.nf\n{escaped(rest.strip())}\n.fi"
@@ -130,16 +138,16 @@ def daemon(name: str, text: str, version: str, others: str) -> Iterator[str]:
 def main() -> None:
     """Writes man1 and man8 below the directory."""
     programs, target = pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2])
-    version = told_by(programs / "kvctl", "--version").split()[1]
-    told = json.loads(told_by(programs / "kvctl", "--experimental-dump-help"))["command"]
+    version = output_of(programs / "kvctl", "--version").split()[1]
+    root = json.loads(output_of(programs / "kvctl", "--experimental-dump-help"))["command"]
     pages = {
-        "man1/kvctl.1": command_line(told, version),
+        "man1/kvctl.1": command_line(root, version),
         "man8/kvnode.8": daemon(
-            "kvnode", told_by(programs / "kvnode", "--help"), version,
+            "kvnode", output_of(programs / "kvnode", "--help"), version,
             ".BR kvctl (1),\n.BR vipguard (8)",
         ),
         "man8/vipguard.8": daemon(
-            "vipguard", told_by(programs / "vipguard", "--help"), version, ".BR kvnode (8)"
+            "vipguard", output_of(programs / "vipguard", "--help"), version, ".BR kvnode (8)"
         ),
     }  # fmt: skip
     for name, lines in pages.items():

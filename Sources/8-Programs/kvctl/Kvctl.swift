@@ -6,31 +6,58 @@ internal import Glibc
 @main
 struct Kvctl: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "kvctl",
-    abstract: "Reads, writes and looks after a Quoin cluster.",
+    commandName: "kvctl", abstract: "Command-line client and admin tool for Quoin clusters.",
     discussion: """
-      Keys are bytes. On the command line and in tables a backslash begins an escape: \\\\ \\t \\n \
-      \\r and \\xHH for any byte. Values are taken and printed as they are, except by ls, load and \
-      tables, which escape them in the same way.
+      Keys are byte strings. In key arguments and in tables, a backslash starts an escape: \\\\ \
+      \\t \\n \\r, or \\xHH for any byte. Values are read and printed verbatim, except by ls, \
+      load, watch and tables, which use the same escapes.
 
-      Options that a command takes may stand before it too: kvctl --endpoints host:port status.
+      A command's options can also precede it: kvctl --endpoints host:port status. A node ID can \
+      be written as 3 or n3.
 
-      Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found or comparison failed, 4 cluster \
-      not available.
+      Exit status: 0 success, 1 failure, 2 usage error, 3 not found or comparison failed, 4 \
+      cluster unavailable.
       """,
     version: "kvctl " + String(cString: process_version()),
-    subcommands: [
-      PutCommand.self, GetCommand.self, DelCommand.self, LsCommand.self, TxnCommand.self,
-      CasCommand.self, AddCommand.self, StatusCommand.self, MemberCommand.self, LeaderCommand.self,
-      SnapshotCommand.self, WalCommand.self, RecoverCommand.self, CompactCommand.self,
-      LoadCommand.self, BenchCommand.self, VipCommand.self, AddressCommand.self,
-      EndpointsCommand.self, NodeCommand.self, SetupCommand.self, ClusterCommand.self,
-      WatchCommand.self, LeaseCommand.self, LockCommand.self, ElectCommand.self,
-      HistoryCommand.self, RevertCommand.self, ExportCommand.self, ImportCommand.self,
-      RestoreCommand.self,
-      TopCommand.self, DebugCommand.self,
-      AuthCommand.self, UsersCommand.self, RoleCommand.self, LoginCommand.self, LogoutCommand.self,
-      CompletionCommand.self,
+    groupedSubcommands: [
+      CommandGroup(
+        name: "Key-value",
+        subcommands: [
+          PutCommand.self, GetCommand.self, DelCommand.self, LsCommand.self, TxnCommand.self,
+          CasCommand.self, AddCommand.self, WatchCommand.self,
+        ]),
+      CommandGroup(
+        name: "Coordination",
+        subcommands: [LeaseCommand.self, LockCommand.self, ElectCommand.self]),
+      CommandGroup(
+        name: "History",
+        subcommands: [HistoryCommand.self, RevertCommand.self, CompactCommand.self]),
+      CommandGroup(
+        name: "Bulk data",
+        subcommands: [LoadCommand.self, ExportCommand.self, ImportCommand.self]),
+      CommandGroup(
+        name: "Cluster",
+        subcommands: [
+          SetupCommand.self, StatusCommand.self, TopCommand.self, MemberCommand.self,
+          LeaderCommand.self, NodeCommand.self, ClusterCommand.self,
+        ]),
+      CommandGroup(
+        name: "Virtual IP",
+        subcommands: [VipCommand.self, AddressCommand.self, EndpointsCommand.self]),
+      CommandGroup(
+        name: "Authentication",
+        subcommands: [
+          AuthCommand.self, LoginCommand.self, LogoutCommand.self, UsersCommand.self,
+          RoleCommand.self,
+        ]),
+      CommandGroup(
+        name: "Backup and recovery",
+        subcommands: [SnapshotCommand.self, RestoreCommand.self, RecoverCommand.self]),
+      CommandGroup(
+        name: "Utility",
+        subcommands: [
+          BenchCommand.self, WalCommand.self, DebugCommand.self, CompletionCommand.self,
+        ]),
     ])
 
   static func main() async {

@@ -80,14 +80,18 @@ enum KVNode {
   private static var usage: String {
     let keys = ConfigurationKey.allCases.map { "  \($0.flag) VALUE   (or \($0.variable))" }
     return """
-      kvnode: one node of a Quoin cluster
+      kvnode: run one node of a Quoin cluster
 
       usage: kvnode --config node.yaml
-             kvnode join TOKEN      becomes a member of an encrypted cluster; see --help behind it
+             kvnode join TOKEN      join a TLS cluster; see kvnode join --help
              kvnode --version
 
-      Every key of the file is also a flag and an environment variable; flags win, then the
-      environment:
+      Examples:
+        kvnode --config /etc/quoin/node.yaml
+        kvnode join TOKEN --host 10.0.0.4
+
+      Every setting in the configuration file is also a flag and an environment variable.
+      Flags override the environment, which overrides the file:
       \(keys.joined(separator: "\n"))
       """
   }

@@ -7,21 +7,21 @@ internal import NodeConfig
 
 /// How a new cluster is laid out.
 struct LayoutOptions: ParsableArguments {
-  @Option(help: "Nodes; default 3.")
+  @Option(help: "Number of nodes. Default: 3.")
   var nodes: Int?
   @Option(
     help: ArgumentHelp(
-      "Client port of the first node; the next ones follow. Default 7381.", valueName: "port"))
+      "Client port of node 1; other nodes use the next ports. Default: 7381.", valueName: "port"))
   var clientBase: UInt16?
   @Option(
     help: ArgumentHelp(
-      "Peer port of the first node; the next ones follow. Default 7391.", valueName: "port"))
+      "Peer port of node 1; other nodes use the next ports. Default: 7391.", valueName: "port"))
   var peerBase: UInt16?
-  @Option(help: "Address of all nodes; default 127.0.0.1.")
+  @Option(help: "IP address of all nodes. Default: 127.0.0.1.")
   var host: String?
   @Option(
     help: ArgumentHelp(
-      "The virtual address, in loopback mode; none for none. Default 127.0.0.100:7379.",
+      "Virtual IP (VIP) in loopback mode, or none. Default: 127.0.0.100:7379.",
       valueName: "host:port"))
   var vip: String?
 

@@ -3,15 +3,18 @@ internal import KeyValueClient
 
 struct AddCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "add", abstract: "Adds to the number that a key holds, and prints the sum.",
+    commandName: "add", abstract: "Atomically add to a counter and print the result.",
     discussion: """
-      A key that does not exist counts as 0. No addition is lost when several are made at once. \
-      A number below zero stands behind --: kvctl add -- stock -1
+      A missing key counts as 0. Put -- before the arguments if the amount is negative.
+
+      Examples:
+        kvctl add visits
+        kvctl add -- stock -1
       """)
 
-  @Argument(help: "The key, with escapes.")
+  @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyText
-  @Argument(help: "How much.")
+  @Argument(help: "Amount to add.")
   var amount: Int64 = 1
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

@@ -5,41 +5,44 @@ internal import KeyValueClient
 
 struct BenchCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "bench", abstract: "Measures throughput and latency.",
+    commandName: "bench", abstract: "Measure throughput and latency.",
     discussion: """
-      Closed loop by default: every connection sends its next request when it has its reply. With \
-      --rate requests fall due at that rate and latency counts from when they were due. Gets are \
-      linearizable. Latencies are exact to 0.8 %.
+      By default the load is closed-loop: each connection sends its next request when it receives \
+      a response. With --rate it is open-loop, and latency is measured from each request's \
+      scheduled time. Reads are linearizable. Latencies are accurate to 0.8%.
+
+      Examples:
+        kvctl bench put --seconds 30
+        kvctl bench mixed --fill --rate 5000 --put-percent 10
       """)
 
   enum Work: String, ExpressibleByArgument, CaseIterable { case put, get, mixed }
 
-  @Argument(help: "put, get or mixed.")
+  @Argument(help: "Workload.")
   var work: Work
-  @Option(name: [.short, .long], help: "Connections.")
+  @Option(name: [.short, .long], help: "Number of connections.")
   var connections = 64
-  @Option(help: "Keys to spread the requests over.")
+  @Option(help: "Number of distinct keys.")
   var keys = 100_000
-  @Option(help: "What the keys begin with, with escapes.")
+  @Option(help: "Key prefix (accepts escapes).")
   var prefix = KeyText(bytes: Array("bench/".utf8)[...])
-  @Option(help: "Bytes of each value.")
+  @Option(help: "Value size in bytes.")
   var valueSize = 256
-  @Option(help: "How long.")
+  @Option(help: "Duration in seconds. Default: 10.")
   var seconds: Double?
-  @Option(help: "How many requests, instead of how long.")
+  @Option(help: "Number of requests, instead of --seconds.")
   var count: Int?
-  @Option(help: "Requests a second, open loop.")
+  @Option(help: "Requests per second (open loop).")
   var rate: Double?
-  @Flag(
-    help: "With --rate: do not send what finds every connection busy, instead of sending it late.")
+  @Flag(help: "With --rate: drop a request if all connections are busy, instead of delaying it.")
   var drop = false
-  @Option(help: "Connections beside those that only stay open.")
+  @Option(help: "Number of additional idle connections.")
   var idle = 0
-  @Option(help: "Puts in a hundred requests of mixed.")
+  @Option(help: "Percentage of puts in the mixed workload.")
   var putPercent = 50
-  @Flag(help: "Write every key once beforehand.")
+  @Flag(help: "Write every key once before measuring.")
   var fill = false
-  @Option(help: "Event loops.")
+  @Option(help: "Number of event-loop threads.")
   var threads = 1
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

@@ -4,16 +4,22 @@ internal import ClusterBootstrap
 
 struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cluster",
-    abstract: "Creates, starts and stops a cluster on this machine; upgrades any.",
+    commandName: "cluster", abstract: "Run a local cluster; upgrade a cluster or enable TLS.",
     subcommands: [
       ClusterInit.self, ClusterUp.self, Down.self, ClusterUpgrade.self, ClusterSecure.self,
     ])
 
   struct Down: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Stops every kvnode that runs on these data directories.",
-      discussion: "However it was started. SIGTERM first; SIGKILL for what is there 10 s later.")
+      abstract: "Stop a local cluster.",
+      discussion: """
+        Stops every kvnode that uses these data directories, however it was started. Sends \
+        SIGTERM, then SIGKILL after 10 seconds.
+
+        Examples:
+          kvctl cluster down
+          kvctl cluster down --data restored
+        """)
 
     @OptionGroup var place: ClusterDirectory
 

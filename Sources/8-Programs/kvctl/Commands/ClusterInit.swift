@@ -7,23 +7,33 @@ internal import NodeConfig
 
 struct ClusterInit: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "init", abstract: "Creates a cluster: formats a data directory for each node.",
+    commandName: "init", abstract: "Create a cluster's data directories without starting it.",
     discussion: """
-      All nodes on this machine; with --machine one, and a line to paste on each other machine. \
-      Refuses, and changes nothing, where any node has data already: a cluster that lost its \
-      disks must not come back as a new, empty one. There is no option that overrides this.
+      By default, all nodes are on this machine. With --machine, creates only the first node and \
+      prints a join command for each other machine. With the Debian package, use kvctl setup \
+      instead.
+
+      Fails without changing anything if any node already has data, so that a cluster that lost \
+      disks cannot restart as a new, empty one. No option overrides this.
+
+      Examples:
+        kvctl cluster init --nodes 5 --secure
+        kvctl cluster init --machine 10.0.0.1
       """)
 
   @OptionGroup var place: ClusterDirectory
   @OptionGroup var layout: LayoutOptions
   @Option(
     help: ArgumentHelp(
-      "Begins an encrypted, closed cluster of several machines: how the others reach this one.",
+      """
+      Create the first node of a multi-machine cluster, with TLS and authentication, at this \
+      address.
+      """,
       valueName: "address"))
   var machine: String?
-  @Option(help: "With --machine: how many machines there will be.")
+  @Option(help: "With --machine: total number of machines.")
   var machines: UInt64 = 3
-  @Flag(help: "Encrypts connections; --machine does so by itself.")
+  @Flag(help: "Enable TLS. Implied by --machine.")
   var secure = false
 
   func validate() throws {

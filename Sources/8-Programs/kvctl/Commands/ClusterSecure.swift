@@ -8,19 +8,25 @@ internal import RaftTypes
 
 struct ClusterSecure: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "secure", abstract: "Encrypts the connections of a cluster that runs.",
+    commandName: "secure", abstract: "Enable TLS on a running cluster.",
     discussion: """
-      Nothing is restarted and no request fails. Where all nodes are on this machine, one call \
-      does it. With several machines, the first call prints a line for each other one; after \
-      those, --finish on each machine ends what is still plain. Until then both kinds are \
-      served, so programs can change over one by one: they need https:// and the authority's \
-      certificate.
+      No node restarts and no request fails. If all nodes are on this machine, one run is enough. \
+      Otherwise the first run prints a command for each other machine. After those, run with \
+      --finish on every machine to disable plaintext.
+
+      Until then, nodes accept both TLS and plaintext, so clients can migrate one at a time. They \
+      need https:// endpoints and the CA certificate.
+
+      Examples:
+        kvctl cluster secure --data /var/lib/quoin
+        kvctl cluster secure --data /var/lib/quoin --finish
       """)
 
-  @Argument(help: "What another machine's call printed.") var token: String?
+  @Argument(help: "Token printed by the first machine.") var token: String?
   @OptionGroup var place: ClusterDirectory
-  @Flag(help: "Serve encrypted connections alone from now on.") var finish = false
-  @Flag(help: "Clients may go on without encryption; members may not.") var keepPlainClients = false
+  @Flag(help: "Stop accepting plaintext connections.") var finish = false
+  @Flag(help: "Require TLS between peers, but keep accepting plaintext clients.")
+  var keepPlainClients = false
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {

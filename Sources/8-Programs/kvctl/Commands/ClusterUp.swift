@@ -8,32 +8,37 @@ internal import NodeConfig
 
 struct ClusterUp: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "up", abstract: "Starts a cluster, creating it the first time.",
+    commandName: "up", abstract: "Start a local cluster, creating it if necessary.",
     discussion: """
-      Stays in the foreground until Ctrl-C, which stops what it started; --detach returns once the \
-      cluster serves. Nothing restarts a node that died: --node K does. Output of node K: \
-      DIR/nK/kvnode.log.
+      Without --detach, runs in the foreground; Ctrl-C stops the nodes that it started. A node \
+      that exits is not restarted automatically: use --node K. Node K logs to DIR/nK/kvnode.log.
+
+      Examples:
+        kvctl cluster up
+        kvctl cluster up --secure --detach
+        kvctl cluster up --node 2
       """)
 
   @OptionGroup var place: ClusterDirectory
   @OptionGroup var layout: LayoutOptions
   @Flag(
     help: """
-      A new cluster encrypts its connections, and its users must sign in: the password of root is \
-      in DIR/root-password.
+      Create the cluster with TLS and authentication. The root password is written to \
+      DIR/root-password.
       """)
   var secure = false
-  @Flag(help: "Stop what runs there, delete all data, and create the cluster anew.")
+  @Flag(help: "Stop the cluster, delete all its data and recreate it.")
   var fresh = false
-  @Flag(help: "Return once the cluster serves.")
+  @Flag(help: "Return once the cluster is ready, and leave it running.")
   var detach = false
-  @Option(help: ArgumentHelp("Start only this node, and return.", valueName: "k"))
-  var node: UInt64?
-  @Flag(help: "With --node: on a directory without data, for a new member or a lost disk.")
+  @Option(help: ArgumentHelp("Start only this node, in the background.", valueName: "k"))
+  var node: NodeText?
+  @Flag(
+    help: "With --node: start with an empty data directory, as a new member or after disk loss.")
   var empty = false
   @Option(
     help: ArgumentHelp(
-      "The kvnode program; default: beside kvctl, else in PATH.", valueName: "path"))
+      "Path to the kvnode binary. Default: next to kvctl, then in PATH.", valueName: "path"))
   var kvnode: String?
 
   func validate() throws {
@@ -58,9 +63,9 @@ struct ClusterUp: AsyncParsableCommand {
       try DirectoryRemoval.remove(directory)
     }
     let cluster = try await existingOrNew(directory)
-    if let node, empty { return try await startEmpty(cluster.emptyNode(node), program) }
+    if let node, empty { return try await startEmpty(cluster.emptyNode(node.number), program) }
     var start = ClusterStart(cluster, kvnode: program)
-    if let node { return try await startOne(cluster.node(node), &start) }
+    if let node { return try await startOne(cluster.node(node.number), &start) }
     do {
       try await start.start(cluster.nodes)
       try await start.waitUntilServing()

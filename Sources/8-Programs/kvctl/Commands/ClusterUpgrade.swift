@@ -4,12 +4,14 @@ internal import RaftTypes
 
 struct ClusterUpgrade: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "upgrade",
-    abstract: "Lets a running cluster use what its newer programs can do.",
+    commandName: "upgrade", abstract: "Finalize a rolling upgrade by raising the cluster level.",
     discussion: """
-      Run it after the program of every member was replaced and started again, one by one. Until \
-      then the cluster works as the older version does, and there is a way back. Afterwards older \
-      programs cannot take part any more.
+      Run this after every member has been restarted with the new binary. Until then, the cluster \
+      behaves like the previous version and can be rolled back. Afterwards, older binaries cannot \
+      participate.
+
+      Examples:
+        kvctl cluster upgrade
       """)
 
   @OptionGroup var connection: ConnectionOptions

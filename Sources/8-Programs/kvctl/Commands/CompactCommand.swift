@@ -5,16 +5,21 @@ internal import KeyValueClient
 
 struct CompactCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "compact", abstract: "Forgets the history before a revision.",
+    commandName: "compact", abstract: "Discard the MVCC history before a revision.",
     discussion: """
-      Reads at older revisions fail from then on; what the keys hold now is not touched. History \
-      is also the way back from a wrong delete (get and ls --revision), so the newest thousand \
-      revisions stay unless told otherwise; --keep 1 leaves none but the present.
+      Reads at older revisions then fail. Current values are not affected. By default, the latest \
+      1000 revisions are kept, so that an accidental delete can still be undone (kvctl revert). \
+      --keep 1 keeps only the current revision.
+
+      Examples:
+        kvctl compact
+        kvctl compact --keep 100000
+        kvctl compact 4200
       """)
 
-  @Argument(help: "The oldest revision to keep.")
+  @Argument(help: "Oldest revision to keep.")
   var revision: UInt64?
-  @Option(help: "Keep so many of the newest revisions; default 1000.")
+  @Option(help: "Number of recent revisions to keep. Default: 1000.")
   var keep: UInt64?
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

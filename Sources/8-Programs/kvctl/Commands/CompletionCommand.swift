@@ -2,12 +2,18 @@ internal import ArgumentParser
 
 struct CompletionCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "completion", abstract: "Prints a completion script for a shell.",
-    discussion: "For example: source <(kvctl completion bash)")
+    commandName: "completion", abstract: "Print a shell completion script.",
+    discussion: """
+      To enable completion in the current shell, run source <(kvctl completion bash).
+
+      Examples:
+        kvctl completion bash > /etc/bash_completion.d/kvctl
+        kvctl completion fish > ~/.config/fish/completions/kvctl.fish
+      """)
 
   enum Shell: String, ExpressibleByArgument, CaseIterable { case bash, zsh, fish }
 
-  @Argument(help: "bash, zsh or fish.")
+  @Argument(help: "Shell to generate the script for.")
   var shell: Shell
 
   func run() throws {

@@ -6,10 +6,13 @@ internal import KeyValueClient
 
 struct DebugCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "debug", abstract: "Prints what a bug report needs, without keys or values.",
+    commandName: "debug", abstract: "Collect diagnostics for a bug report.",
     discussion: """
-      Versions, addresses, states, limits and metrics of every node that answers, as text: read it \
-      before you send it. kvctl debug > report.txt
+      Prints the versions, addresses, status, limits and metrics of every reachable node. The \
+      output contains no keys or values, but review it before sharing it.
+
+      Examples:
+        kvctl debug > report.txt
       """)
 
   @OptionGroup var connection: ConnectionOptions

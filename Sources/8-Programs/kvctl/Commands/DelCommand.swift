@@ -4,18 +4,23 @@ internal import KeyValueClient
 
 struct DelCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "del", abstract: "Deletes a key or a range of keys.",
+    commandName: "del", abstract: "Delete a key or a range of keys.",
     discussion: """
-      A range that is everything, as of an empty prefix, is asked about on a terminal and refused \
-      elsewhere unless --all says so too. Exit status 3 when there was nothing to delete.
+      Deleting all keys requires --all, or confirmation on a terminal. Exits with 3 if no key was \
+      deleted.
+
+      Examples:
+        kvctl del greeting
+        kvctl del --prefix sessions/
+        kvctl del --prefix "" --all
       """)
 
-  @Argument(help: "The key, with escapes.")
+  @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyText?
-  @Option(help: "Every key with this prefix, with escapes.")
+  @Option(help: "Delete all keys with this prefix (accepts escapes).")
   var prefix: KeyText?
   @OptionGroup var bounds: RangeOptions
-  @Flag(help: "The range may be all keys there are: --prefix \"\" --all.")
+  @Flag(help: "Allow a range that covers all keys.")
   var all = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

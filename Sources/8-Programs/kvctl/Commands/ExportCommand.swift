@@ -4,16 +4,19 @@ internal import DataTransfer
 
 struct ExportCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "export",
-    abstract: "Prints keys and values as NDJSON, for any program.",
+    commandName: "export", abstract: "Export keys and values as NDJSON.",
     discussion: """
-      {"key":…,"value":…} on each line, key_b64 and value_b64 for bytes that are no text. All of \
-      it is of one revision. kvctl import reads it back: kvctl export user/ | kvctl import -
+      Prints one {"key":…,"value":…} object per line, with key_b64 and value_b64 for binary data. \
+      All keys are read at the same revision. kvctl import reads this format.
+
+      Examples:
+        kvctl export user/ > users.ndjson
+        kvctl export --skip-leased --at '1 hour ago' > before.ndjson
       """)
 
-  @Argument(help: "Only keys with this prefix, with escapes.")
+  @Argument(help: "Export only keys with this prefix (accepts escapes).")
   var prefix: KeyText?
-  @Flag(help: "Leave out keys that live with a lease: locks, sessions, keys with a ttl.")
+  @Flag(help: "Omit keys attached to a lease: locks, sessions and keys with a TTL.")
   var skipLeased = false
   @OptionGroup var bounds: RangeOptions
   @OptionGroup var read: ReadOptions

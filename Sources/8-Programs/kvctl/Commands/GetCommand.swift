@@ -6,18 +6,18 @@ internal import KeyValueClient
 
 /// How fresh a read must be, and of which time.
 struct ReadOptions: ParsableArguments {
-  @Flag(help: "Take whatever the asked node has applied: fast, perhaps old.")
+  @Flag(help: "Read the node's local state: faster, but possibly stale (etcd: serializable).")
   var stale = false
 
-  @Flag(help: "Let a leader that offers lease reads answer without asking the others.")
+  @Flag(help: "Use a leader lease read, if enabled, instead of a quorum round trip.")
   var byLease = false
 
-  @Option(help: "Read as of this revision.")
+  @Option(help: "Read at this revision.")
   var revision: UInt64?
 
   @Option(
     help: ArgumentHelp(
-      "Read as of this time: '10 minutes ago', 14:05, '2026-12-01 14:05'.", valueName: "time"),
+      "Read at this time: '10 minutes ago', 14:05, '2026-12-01 14:05'.", valueName: "time"),
     transform: PointInTime.option)
   var at: PointInTime?
 
@@ -38,13 +38,19 @@ struct ReadOptions: ParsableArguments {
 
 struct GetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "get", abstract: "Prints the value of a key.",
+    commandName: "get", abstract: "Print the value of a key.",
     discussion: """
-      simple prints the bytes of the value, and a line end only on a terminal, so that files \
-      survive. Exit status 3 when there is no such key.
+      Reads are linearizable by default. The simple format prints the exact bytes of the value to \
+      a pipe or file; on a terminal it escapes control characters and adds a newline. Exits with 3 \
+      if the key does not exist.
+
+      Examples:
+        kvctl get greeting
+        kvctl get greeting -o json
+        kvctl get greeting --at '10 minutes ago'
       """)
 
-  @Argument(help: "The key, with escapes.")
+  @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyText
   @OptionGroup var read: ReadOptions
   @OptionGroup var connection: ConnectionOptions

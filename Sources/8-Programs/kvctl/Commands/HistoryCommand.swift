@@ -6,16 +6,20 @@ internal import RaftTypes
 
 struct HistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "history", abstract: "Shows what a key was before, and when it changed.",
+    commandName: "history", abstract: "Show the previous versions of a key.",
     discussion: """
-      The newest first, back to when the key was last created, as far as history is kept \
-      (history.keep); of a deleted key what it was before. json has the whole values, an object on \
-      each line.
+      Lists versions newest first, back to the key's most recent creation or the end of the \
+      retained history (history.keep). Also works for a deleted key. -o json prints one object per \
+      line, with untruncated values.
+
+      Examples:
+        kvctl history config/motd
+        kvctl history config/motd --limit 100 -o json
       """)
 
-  @Argument(help: "The key, with escapes.")
+  @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyText
-  @Option(help: "At most so many versions.")
+  @Option(help: "Maximum number of versions.")
   var limit = 20
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

@@ -5,25 +5,31 @@ internal import KeyValueClient
 
 struct ImportCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "import", abstract: "Writes what export printed, or copies an etcd.",
+    commandName: "import", abstract: "Import keys from an export file or from etcd.",
     discussion: """
-      From a file it does what load does, for NDJSON unless --format says otherwise.
+      With a file, works like kvctl load, except that the default format is NDJSON.
 
-      --from-etcd copies every key of an etcd, with its lease. With --follow it goes on with what \
-      changes there, until Ctrl-C: stop the clients, then this, and start them here. Keys that are \
-      only here stay. Revisions go on far above etcd's, which ends the history that is here.
+      --from-etcd copies all keys and their leases from an etcd cluster. --follow then replicates \
+      changes until Ctrl-C. To cut over, stop the clients, stop the import, and restart the \
+      clients against Quoin. Keys that exist only in Quoin are kept. Quoin's revision jumps far \
+      above etcd's, which discards Quoin's existing history.
+
+      Examples:
+        kvctl import users.ndjson
+        kvctl import --from-etcd 10.0.0.9:2379 --follow
       """)
 
   @Option(
-    help: ArgumentHelp("Copy the keys of this etcd, 3.4 or newer.", valueName: "host:port"))
+    help: ArgumentHelp(
+      "Endpoint of the source etcd cluster (3.4 or later).", valueName: "host:port"))
   var fromEtcd: String?
-  @Flag(help: "Go on with every change there, until Ctrl-C.")
+  @Flag(help: "Keep replicating changes from etcd until Ctrl-C.")
   var follow = false
-  @Option(help: ArgumentHelp("Who has signed etcd's certificate.", valueName: "file"))
+  @Option(help: ArgumentHelp("CA certificate that verifies etcd's certificate.", valueName: "file"))
   var etcdCacert: String?
-  @Option(help: ArgumentHelp("The certificate to show to etcd.", valueName: "file"))
+  @Option(help: ArgumentHelp("Client certificate for etcd.", valueName: "file"))
   var etcdCert: String?
-  @Option(help: ArgumentHelp("The key to it.", valueName: "file"))
+  @Option(help: ArgumentHelp("Private key of --etcd-cert.", valueName: "file"))
   var etcdKey: String?
   @OptionGroup var load: LoadCommand
 

@@ -6,12 +6,17 @@ internal import RaftTypes
 
 struct LeaderCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "leader", abstract: "Shows the leader, or hands leadership over.",
+    commandName: "leader", abstract: "Show the leader or transfer leadership.",
     subcommands: [Show.self, Move.self],
     defaultSubcommand: Show.self)
 
   struct Show: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Shows who leads.")
+    static let configuration = CommandConfiguration(
+      abstract: "Show the leader's ID, client address and term.",
+      discussion: """
+        Examples:
+          kvctl leader show
+        """)
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
@@ -38,12 +43,30 @@ struct LeaderCommand: AsyncParsableCommand {
 
   struct Move: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Hands leadership to a node, or to the best follower.")
+      abstract: "Transfer leadership to another node.",
+      discussion: """
+        Without a node ID, the leader chooses the most suitable follower.
 
-    @Option(help: ArgumentHelp("The node that shall lead.", valueName: "id"))
-    var to: UInt64?
+        Examples:
+          kvctl leader move
+          kvctl leader move 3
+        """)
+
+    @Argument(help: "ID of the new leader.")
+    var id: NodeText?
+    @Option(help: ArgumentHelp("Same as the <id> argument.", valueName: "id"))
+    var to: NodeText?
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
+
+    /// Nil lets the leader choose.
+    var target: NodeID? { (id ?? to).map { NodeID($0.number) } }
+
+    func validate() throws {
+      guard id == nil || to == nil else {
+        throw ValidationError("Give a node ID or --to, not both.")
+      }
+    }
 
     func run() async throws {
       // Not through the virtual address: the transfer closes it, and the answer would be lost.
@@ -52,8 +75,7 @@ struct LeaderCommand: AsyncParsableCommand {
       var configuration = try connection.configuration()
       configuration.endpoints = await view.endpoints(within: patience)
       configuration.replyTimeout = configuration.deadline
-      let successor = try await KeyValueClient(configuration)
-        .transferLeadership(to: to.map { NodeID($0) })
+      let successor = try await KeyValueClient(configuration).transferLeadership(to: target)
       try Printer.print(
         output.format == .json ? #"{"leader":\#(successor.number)}"# : "leader is now \(successor)")
     }

@@ -5,7 +5,7 @@ internal import KeyValueClient
 
 struct LeaseCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "lease", abstract: "Grants, renews and ends leases: keys that go by themselves.",
+    commandName: "lease", abstract: "Grant, renew and revoke leases.",
     subcommands: [
       LeaseGrant.self, LeaseRenew.self, LeaseKeep.self, LeaseRevoke.self, LeaseList.self,
       LeaseGet.self,
@@ -24,10 +24,15 @@ struct LeaseText: ExpressibleByArgument, Sendable {
 
 struct LeaseGrant: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "grant", abstract: "Grants a lease and prints its number.",
-    discussion: "kvctl put --lease attaches keys to it. They go when nobody renews it in time.")
+    commandName: "grant", abstract: "Grant a lease and print its ID.",
+    discussion: """
+      Attach keys with kvctl put --lease. They are deleted when the lease expires or is revoked.
 
-  @Argument(help: "How long it lives after each renewal: 10s, 5m, 1h.")
+      Examples:
+        kvctl lease grant 30s
+      """)
+
+  @Argument(help: "Time to live (TTL) after each renewal: 10s, 5m, 1h.")
   var ttl: TimeText
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
@@ -39,10 +44,15 @@ struct LeaseGrant: AsyncParsableCommand {
 
 struct LeaseRenew: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "renew", abstract: "Begins the whole time of a lease anew.",
-    discussion: "Exit status 3 when it has ended.")
+    commandName: "renew", abstract: "Renew a lease once, resetting its TTL.",
+    discussion: """
+      Exits with 3 if the lease has expired or been revoked.
 
-  @Argument(help: "Its number.")
+      Examples:
+        kvctl lease renew 42
+      """)
+
+  @Argument(help: "Lease ID.")
   var lease: LeaseText
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
@@ -54,10 +64,15 @@ struct LeaseRenew: AsyncParsableCommand {
 
 struct LeaseKeep: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "keep", abstract: "Renews a lease until Ctrl-C, and leaves it to end then.",
-    discussion: "Exit status 3 when it ended before.")
+    commandName: "keep", abstract: "Keep a lease alive until Ctrl-C.",
+    discussion: """
+      After Ctrl-C, the lease is left to expire. Exits with 3 if the lease is lost before then.
 
-  @Argument(help: "Its number.")
+      Examples:
+        kvctl lease keep 42
+      """)
+
+  @Argument(help: "Lease ID.")
   var lease: LeaseText
   @OptionGroup var connection: ConnectionOptions
 
@@ -75,10 +90,15 @@ struct LeaseKeep: AsyncParsableCommand {
 
 struct LeaseRevoke: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "revoke", abstract: "Ends a lease now, and deletes its keys.",
-    discussion: "Exit status 3 when it had ended before.")
+    commandName: "revoke", abstract: "Revoke a lease and delete its keys.",
+    discussion: """
+      Exits with 3 if the lease has already expired or been revoked.
 
-  @Argument(help: "Its number.")
+      Examples:
+        kvctl lease revoke 42
+      """)
+
+  @Argument(help: "Lease ID.")
   var lease: LeaseText
   @OptionGroup var connection: ConnectionOptions
 
@@ -87,7 +107,12 @@ struct LeaseRevoke: AsyncParsableCommand {
 
 struct LeaseList: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "ls", abstract: "Lists the leases that live.")
+    commandName: "ls", abstract: "List active leases.",
+    discussion: """
+      Examples:
+        kvctl lease ls -o table
+      """,
+    aliases: ["list"])
 
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
@@ -111,10 +136,15 @@ struct LeaseList: AsyncParsableCommand {
 
 struct LeaseGet: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "get", abstract: "Shows what is left of a lease, and its keys.",
-    discussion: "Exit status 3 when it has ended.")
+    commandName: "get", abstract: "Show a lease's remaining TTL and attached keys.",
+    discussion: """
+      Exits with 3 if the lease has expired or been revoked.
 
-  @Argument(help: "Its number.")
+      Examples:
+        kvctl lease get 42
+      """)
+
+  @Argument(help: "Lease ID.")
   var lease: LeaseText
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

@@ -6,50 +6,51 @@ internal import KeyValueClient
 
 struct LoadCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "load", abstract: "Writes many keys from a file.",
+    commandName: "load", abstract: "Bulk-load keys from a TSV, CSV or NDJSON file.",
     discussion: """
-      TSV: key, tab, value; escapes as for keys (a backslash in a value is written \\\\): what ls \
-      --values prints. CSV: a spreadsheet's table, with commas, semicolons or tabs; a first row \
-      may name the columns key and value. NDJSON: {"key":…,"value":…} on each line, key_b64 and \
-      value_b64 for bytes that are no text; a value that is no text is stored as its JSON. Of two \
-      records with one key the later wins.
+      TSV: key, tab, value, both with key escapes (write a backslash as \\\\), as printed by kvctl \
+      ls --values. CSV: separated by commas, semicolons or tabs, with an optional header row \
+      naming the key and value columns. NDJSON: one {"key":…,"value":…} object per line, with \
+      key_b64 and value_b64 for binary data; a non-string value is stored as JSON. If a key occurs \
+      twice, the last record wins.
 
-      A file is read through before anything is written, and refused whole if a line is no record. \
-      Text is UTF-8, or what a byte-order mark or --encoding says.
+      A file is validated first, and nothing is written if any line is invalid. The encoding is \
+      UTF-8 unless a byte-order mark or --encoding specifies another.
 
-      It survives failures of the leader: a put whose reply was lost is sent again, which is \
-      harmless unless something else writes the same keys meanwhile (or the input has a key twice, \
-      and a node freezes with the first of them). With --state it remembers \
-      what was acknowledged, and the same command goes on from there after an interruption; the \
-      file stays when the load is complete, so that a repetition does nothing.
+      The load continues across leader failures by retrying puts whose response was lost. This is \
+      safe unless another client writes the same keys, or the input repeats a key and a node \
+      stalls with the earlier put. With --state, rerunning an interrupted load resumes it. The \
+      state file is kept after completion, so a further run does nothing.
+
+      Examples:
+        kvctl load packages.tsv --state packages.state
+        kvctl load prices.csv --encoding windows-1252
       """)
 
-  @Argument(help: "The file; - or nothing: standard input.")
+  @Argument(help: "Input file, or - for standard input.")
   var file: String = "-"
-  @Option(help: "tsv, csv or ndjson; default: by the file's name and what stands in it.")
+  @Option(
+    help: "Input format: tsv, csv or ndjson. Default: detected from the file name and content.")
   var format: RecordFormat?
   @Option(
     help: ArgumentHelp(
-      "How the text is stored, as iconv names it: UTF-16LE, windows-1252; bytes: take it as it is.",
+      "Text encoding, by its iconv name (UTF-16LE, windows-1252), or bytes for no conversion.",
       valueName: "name"))
   var encoding: TextEncoding?
-  @Option(
-    help: ArgumentHelp(
-      "What separates a table's cells: a character, or tab.", valueName: "character"))
+  @Option(help: ArgumentHelp("CSV field separator: a character, or tab.", valueName: "character"))
   var separator: TableSeparator?
-  @Flag(
-    inversion: .prefixedNo, help: "The first row names the columns, or is a record like the others."
-  )
+  @Flag(inversion: .prefixedNo, help: "Whether the first CSV row is a header.")
   var header: Bool?
-  @Option(help: "Remember in this file what was acknowledged, and go on from there.")
+  @Option(help: "Record progress in this file, and resume from it.")
   var state: String?
-  @Option(help: "Requests in flight.")
+  @Option(help: "Maximum number of concurrent requests.")
   var inFlight = 64
   @Option(
-    help: ArgumentHelp("Where to connect, as for the other commands.", valueName: "host:port,…"))
+    help: ArgumentHelp(
+      "Comma-separated client endpoints. Default: as for kvctl get.", valueName: "host:port,…"))
   var endpoints: String?
   @OptionGroup var access: AccessOptions
-  @Option(help: ArgumentHelp("Give up a record after this long.", valueName: "time"))
+  @Option(help: ArgumentHelp("Timeout for each record, including retries.", valueName: "time"))
   var timeout = TimeText(.seconds(60))
   @OptionGroup var output: OutputOptions
 

@@ -4,29 +4,32 @@ internal import KeyValueClient
 
 struct LockCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "lock", abstract: "Runs a command while it has a lock.",
+    commandName: "lock", abstract: "Run a command while holding a distributed lock.",
     discussion: """
-      kvctl lock nightly --wait 10m -- ./report
+      Exits with the command's status, or with 3 if the lock was not acquired in time or was lost. \
+      The command and all its descendants are terminated before the lock is released or can \
+      expire, and when kvctl receives a stop signal: first with SIGTERM or that signal, then with \
+      SIGKILL.
 
-      The exit status is the command's; 3 when the lock was not free in time, or was lost. The \
-      command and all its descendants are ended before the lock is released or can expire, and \
-      when kvctl is told to stop: with SIGTERM or that signal, then with SIGKILL.
+      The command receives the fencing token in QUOIN_TOKEN; it increases with each holder. \
+      QUOIN_LOCK contains the lock name and the token. A write that includes it is rejected once \
+      the lock has another holder: use kvctl put --lock "$QUOIN_LOCK", or the If-Lock HTTP header.
 
-      QUOIN_LOCK says which lock it is and whose turn. A write that shows it is refused once the \
-      lock is somebody else's: kvctl put --lock "$QUOIN_LOCK" KEY VALUE, or curl -H "If-Lock: \
-      $QUOIN_LOCK". QUOIN_TOKEN is the number in it, which grows from holder to holder.
+      Without a command, prints the value of QUOIN_LOCK and holds the lock until Ctrl-C.
 
-      Without a command it prints QUOIN_LOCK and keeps the lock until Ctrl-C.
+      Examples:
+        kvctl lock nightly --wait 10m -- ./report
+        kvctl lock builds --slots 4 -- make
       """)
 
-  @Argument(help: "The name of the lock, with escapes.")
+  @Argument(help: "Lock name (accepts escapes).")
   var name: KeyText
   @OptionGroup var holding: HoldingOptions
-  @Option(help: "So many may have it at a time. All who ask must say the same.")
+  @Option(help: "Number of concurrent holders (a semaphore). All clients must use the same number.")
   var slots = 1
   @OptionGroup var stop: StopOptions
   @OptionGroup var connection: ConnectionOptions
-  @Argument(parsing: .postTerminator, help: "What to run.")
+  @Argument(parsing: .postTerminator, help: "Command to run, after --.")
   var command: [String] = []
 
   func validate() throws {
@@ -44,23 +47,23 @@ struct LockCommand: AsyncParsableCommand {
 
 struct ElectCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "elect",
-    abstract: "Stands for election, and runs a command while it leads.",
+    commandName: "elect", abstract: "Run a command while elected leader.",
     discussion: """
-      kvctl elect scheduler "$(hostname)" -- ./scheduler
+      Campaigns in the named election, and publishes VALUE while it is the leader. Without a \
+      command, remains the leader until Ctrl-C. Otherwise works like kvctl lock.
 
-      Others read VALUE as the leader's. Everything else is as with kvctl lock. Without a command \
-      it leads until Ctrl-C.
+      Examples:
+        kvctl elect scheduler "$(hostname)" -- ./scheduler
       """)
 
-  @Argument(help: "The name of the election, with escapes.")
+  @Argument(help: "Election name (accepts escapes).")
   var name: KeyText
-  @Argument(help: "What the leader has to say: its address, for example.")
+  @Argument(help: "Value to publish as leader, such as this host's address.")
   var value: String
   @OptionGroup var holding: HoldingOptions
   @OptionGroup var stop: StopOptions
   @OptionGroup var connection: ConnectionOptions
-  @Argument(parsing: .postTerminator, help: "What to run.")
+  @Argument(parsing: .postTerminator, help: "Command to run, after --.")
   var command: [String] = []
 
   func validate() throws { try HoldingOptions.check(name) }
@@ -75,9 +78,9 @@ struct ElectCommand: AsyncParsableCommand {
 
 /// How long to wait for a lock, and how long it lasts without news of its holder.
 struct HoldingOptions: ParsableArguments {
-  @Option(help: "How long it is kept when nothing is heard of this kvctl.")
+  @Option(help: "TTL of the lease, which expires if kvctl stops renewing it.")
   var ttl = TimeText(.seconds(10))
-  @Option(help: "How long to wait for its turn, 0 to try once; else as long as it takes.")
+  @Option(help: "Maximum time to wait, or 0 to try once. Default: no limit.")
   var wait: WaitText?
 
   static func check(_ name: KeyText) throws {

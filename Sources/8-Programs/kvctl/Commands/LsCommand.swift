@@ -6,23 +6,29 @@ internal import KeyValueClient
 
 struct LsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "ls", abstract: "Lists keys in byte order.",
+    commandName: "ls", abstract: "List keys in byte order.",
     discussion: """
-      simple prints a key on each line, with --values the key, a tab and the value, both escaped: \
-      what kvctl load reads. json prints an object on each line. The whole listing is of one \
+      Prints one key per line. --values adds a tab and the value, with both escaped, which is the \
+      TSV format of kvctl load. -o json prints one object per line. All keys are read at the same \
       revision.
-      """)
 
-  @Argument(help: "Only keys with this prefix, with escapes.")
+      Examples:
+        kvctl ls
+        kvctl ls config/ --values
+        kvctl ls sessions/ --count
+      """,
+    aliases: ["list"])
+
+  @Argument(help: "List only keys with this prefix (accepts escapes).")
   var prefix: KeyText?
   @OptionGroup var bounds: RangeOptions
-  @Option(help: "At most so many.")
+  @Option(help: "Maximum number of keys.")
   var limit: UInt32?
-  @Flag(help: "With their values.")
+  @Flag(help: "Also print values.")
   var values = false
-  @Flag(help: "Print only how many there are.")
+  @Flag(help: "Print only the number of keys.")
   var count = false
-  @Flag(help: "Largest key first.")
+  @Flag(help: "List in descending order.")
   var reverse = false
   @OptionGroup var read: ReadOptions
   @OptionGroup var connection: ConnectionOptions

@@ -5,17 +5,23 @@ internal import RaftTypes
 
 struct MemberAdd: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "add", abstract: "Takes a new node into the cluster.",
+    commandName: "add", abstract: "Add a node to the cluster.",
     discussion: """
-      Start kvnode on an empty directory first: the new node is asked at its client address for \
-      the name of its disk. Waits until it is a voter, or has left again.
+      First start kvnode with an empty data directory: kvctl reads the new node's disk ID from its \
+      client address. Waits until the node is a voter, or has been removed because it could not \
+      catch up. To add a machine to a cluster with TLS, use kvctl member token and kvctl setup \
+      --join.
+
+      Examples:
+        kvctl member add 4 --peer 10.0.0.4:7380 --client 10.0.0.4:7379
+        kvctl member add 5 --peer 10.0.0.5:7380 --client 10.0.0.5:7379 --learner
       """)
 
-  @Argument(help: "The number of the new node.") var id: UInt64
+  @Argument(help: "ID of the new node.") var id: NodeText
   @OptionGroup var addresses: MemberAddresses
-  @Flag(help: "It stays a learner: a copy that decides nothing.") var learner = false
-  @Option(help: ArgumentHelp("Take the place of this voter.", valueName: "id"))
-  var replace: UInt64?
+  @Flag(help: "Keep the node as a learner (non-voting replica).") var learner = false
+  @Option(help: ArgumentHelp("ID of a voter that the new node replaces.", valueName: "id"))
+  var replace: NodeText?
   @OptionGroup var waiting: WaitingOptions
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
@@ -28,22 +34,26 @@ struct MemberAdd: AsyncParsableCommand {
 
   func run() async throws {
     let usual: MemberAim = learner ? .learner : .voter
-    let aim = replace.map { MemberAim.replacement(of: NodeID($0)) } ?? usual
-    try await Admission(node: NodeID(id), peer: addresses.peer, client: addresses.client, aim: aim)
-      .run(connection, waiting, output.format)
+    let aim = replace.map { MemberAim.replacement(of: NodeID($0.number)) } ?? usual
+    try await Admission(
+      node: NodeID(id.number), peer: addresses.peer, client: addresses.client, aim: aim
+    ).run(connection, waiting, output.format)
   }
 }
 
 struct MemberReplace: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "replace", abstract: "Puts a new node in the place of a voter.",
+    commandName: "replace", abstract: "Replace a voter with a new node.",
     discussion: """
-      The same as add NEW --replace OLD: the new one becomes a voter in the very step in which the \
-      old one leaves.
+      Same as kvctl member add NEW --replace OLD. The new node is promoted and the old one removed \
+      in a single membership change.
+
+      Examples:
+        kvctl member replace 2 4 --peer 10.0.0.4:7380 --client 10.0.0.4:7379
       """)
 
-  @Argument(help: "The voter that leaves.") var old: UInt64
-  @Argument(help: "The number of the new node.") var new: UInt64
+  @Argument(help: "ID of the voter to remove.") var old: NodeText
+  @Argument(help: "ID of the new node.") var new: NodeText
   @OptionGroup var addresses: MemberAddresses
   @OptionGroup var waiting: WaitingOptions
   @OptionGroup var connection: ConnectionOptions
@@ -51,16 +61,17 @@ struct MemberReplace: AsyncParsableCommand {
 
   func run() async throws {
     try await Admission(
-      node: NodeID(new), peer: addresses.peer, client: addresses.client,
-      aim: .replacement(of: NodeID(old))
+      node: NodeID(new.number), peer: addresses.peer, client: addresses.client,
+      aim: .replacement(of: NodeID(old.number))
     ).run(connection, waiting, output.format)
   }
 }
 
 /// Where a new member listens, as the others reach it.
 struct MemberAddresses: ParsableArguments {
-  @Option(help: ArgumentHelp("Where the other members reach it.", valueName: "host:port"))
+  @Option(
+    help: ArgumentHelp("Address at which other members reach the node.", valueName: "host:port"))
   var peer: String
-  @Option(help: ArgumentHelp("Where clients reach it.", valueName: "host:port"))
+  @Option(help: ArgumentHelp("Address at which clients reach the node.", valueName: "host:port"))
   var client: String
 }

@@ -5,14 +5,17 @@ internal import RaftTypes
 
 struct MemberAddress: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "address", abstract: "Tells the cluster that a member has other addresses.",
+    commandName: "address", abstract: "Update a member's peer and client addresses.",
     discussion: """
-      The member keeps its data and its vote. Set listen.peer and listen.client in its node.yaml \
-      and start it there, before this command or after it. Several members move one after the \
-      other. When so many have moved that there is no leader: kvctl recover address.
+      The member keeps its data and its vote. Before or after this command, set listen.peer and \
+      listen.client in its node.yaml and start it. Move one member at a time. If so many addresses \
+      changed that there is no leader, use kvctl recover address.
+
+      Examples:
+        kvctl member address 3 --peer 10.1.0.3:7380 --client 10.1.0.3:7379
       """)
 
-  @Argument(help: "The member.") var id: UInt64
+  @Argument(help: "Node ID.") var id: NodeText
   @OptionGroup var addresses: MemberAddresses
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
@@ -24,7 +27,7 @@ struct MemberAddress: AsyncParsableCommand {
     let client = try connection.client()
     try await refuseStranger(client)
     try await client.moveMember(
-      NodeID(id), peerAddress: addresses.peer, clientAddress: addresses.client)
+      NodeID(id.number), peerAddress: addresses.peer, clientAddress: addresses.client)
     let isReached = await isReached(client)
     if output.format == .json {
       let (membership, document) = try await client.membersDocument()
@@ -47,7 +50,7 @@ struct MemberAddress: AsyncParsableCommand {
     defer { there.close() }
     guard let found = try? await there.node() else { return }
     if let refusal = Admission.rejection(
-      found, wanted: NodeID(id), in: try await client.status().cluster)
+      found, wanted: NodeID(id.number), in: try await client.status().cluster)
     {
       throw CommandFailure(refusal)
     }
@@ -56,7 +59,7 @@ struct MemberAddress: AsyncParsableCommand {
   private func isReached(_ client: KeyValueClient) async -> Bool {
     let end = ContinuousClock.now + Self.patience
     while ContinuousClock.now < end {
-      if let node = try? await client.status().nodes.first(where: { $0.id == NodeID(id) }),
+      if let node = try? await client.status().nodes.first(where: { $0.id == NodeID(id.number) }),
         node.reachable
       {
         return true

@@ -5,11 +5,11 @@ internal import RaftTypes
 
 struct MemberCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "member", abstract: "Shows and changes who belongs to the cluster.",
+    commandName: "member", abstract: "List, add and remove cluster members.",
     discussion: """
-      One change at a time. A new member first copies the log and becomes a voter by itself once \
-      it has caught up; one that cannot be reached, or does not keep up, leaves again by itself. \
-      A member whose disk was lost is filled again without any command.
+      Membership changes run one at a time. A new member joins as a learner and is promoted once \
+      it has caught up. If it is unreachable or cannot keep up, it is removed again. A member that \
+      lost its disk is resynchronized automatically.
       """,
     subcommands: [
       List.self, MemberAdd.self, MemberReplace.self, MemberAddress.self, Promote.self, Demote.self,
@@ -19,11 +19,15 @@ struct MemberCommand: AsyncParsableCommand {
 
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "ls", abstract: "Shows the members.",
+      commandName: "ls", abstract: "List members.",
       discussion: """
-        LAG is the number of log entries that a member does not hold yet. json is the document of \
-        GET /v1/cluster/members.
-        """)
+        LAG is the number of log entries that a member has not yet replicated. -o json prints the \
+        response of GET /v1/cluster/members.
+
+        Examples:
+          kvctl member ls
+        """,
+      aliases: ["list"])
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
@@ -36,60 +40,74 @@ struct MemberCommand: AsyncParsableCommand {
 
   struct Promote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Makes a learner a voter, once it has caught up.")
+      abstract: "Promote a learner to voter once it has caught up.",
+      discussion: """
+        Examples:
+          kvctl member promote 5
+        """)
 
-    @Argument(help: "The member.") var id: UInt64
+    @Argument(help: "Node ID.") var id: NodeText
     @OptionGroup var waiting: WaitingOptions
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client()
-      try await client.promoteMember(NodeID(id))
-      try await waiting.arrive(NodeID(id), as: .voter, client, output.format)
+      try await client.promoteMember(NodeID(id.number))
+      try await waiting.arrive(NodeID(id.number), as: .voter, client, output.format)
     }
   }
 
   struct Demote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Makes a voter a learner: it keeps the data and decides nothing.")
+      abstract: "Demote a voter to learner (non-voting replica).",
+      discussion: """
+        Examples:
+          kvctl member demote 5
+        """)
 
-    @Argument(help: "The member.") var id: UInt64
+    @Argument(help: "Node ID.") var id: NodeText
     @OptionGroup var waiting: WaitingOptions
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client()
-      try await client.demoteMember(NodeID(id))
-      try await waiting.arrive(NodeID(id), as: .learner, client, output.format)
+      try await client.demoteMember(NodeID(id.number))
+      try await waiting.arrive(NodeID(id.number), as: .learner, client, output.format)
     }
   }
 
   struct Remove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Takes a member out of the cluster.",
-      discussion:
-        "A leader hands over first. Stop the removed node afterwards, and wipe its directory.")
+      abstract: "Remove a member from the cluster.",
+      discussion: """
+        A leader transfers leadership first. Afterwards, stop the removed node and delete its data \
+        directory.
 
-    @Argument(help: "The member.") var id: UInt64
+        Examples:
+          kvctl member remove 3
+        """)
+
+    @Argument(help: "Node ID.") var id: NodeText
     @OptionGroup var waiting: WaitingOptions
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
       var configuration = try connection.configuration()
-      let remaining = try await KeyValueClient(configuration).removeMember(NodeID(id)).members
+      let remaining = try await KeyValueClient(configuration).removeMember(NodeID(id.number))
+        .members
       // The removed node, which may be the only endpoint given, does not learn how the change ends.
       let isSecure = configuration.endpoints.contains(where: \.isSecure)
-      let others = remaining.filter { $0.id.number != id }.compactMap { member in
+      let others = remaining.filter { $0.id.number != id.number }.compactMap { member in
         var endpoint = Endpoint(member.clientAddress)
         endpoint?.isSecure = isSecure
         return endpoint
       }
       configuration.endpoints = others + configuration.endpoints
       try await waiting.arrive(
-        NodeID(id), as: .stranger, KeyValueClient(configuration), output.format)
+        NodeID(id.number), as: .stranger, KeyValueClient(configuration), output.format)
       Terminal.complain(
         "stop node \(id) and wipe its data directory: if it has missed its removal, it can elect a "
           + "second leader with a node that is started from an old copy of its directory")

@@ -7,29 +7,35 @@ internal import KeyValueClient
 
 struct MemberJoin: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "join", abstract: "Makes this machine a member of an encrypted cluster.",
+    commandName: "join", abstract: "Join this machine to a TLS cluster, using a token.",
     discussion: """
-      The same as kvnode join. The token comes from kvctl cluster init or kvctl member token. \
-      Stays in the foreground until Ctrl-C; --detach returns once the node is a member. Start it \
-      again with kvnode --config DIR/nK/node.yaml.
+      Same as kvnode join. Get the token from kvctl cluster init --machine or kvctl member token. \
+      Without --detach, runs the node in the foreground until Ctrl-C. Restart it with kvnode \
+      --config DIR/nK/node.yaml. With the Debian package, use kvctl setup --join instead.
+
+      Examples:
+        kvctl member join TOKEN --host 10.0.0.4 --detach
       """)
 
-  @Argument(help: "What lets this machine in.") var token: String
+  @Argument(help: "Join token.") var token: String
   @OptionGroup var place: ClusterDirectory
   @Option(
     help: ArgumentHelp(
-      "This machine's address, as all others reach it; default: the one that leads to the cluster.",
+      """
+      Address at which others reach this machine. Default: the local address of the route to the \
+      cluster.
+      """,
       valueName: "address"))
   var host: String?
-  @Option(help: ArgumentHelp("Where clients are answered.", valueName: "port"))
+  @Option(help: ArgumentHelp("Port for client connections.", valueName: "port"))
   var clientPort: UInt16 = 7379
-  @Option(help: ArgumentHelp("Where the other members are answered.", valueName: "port"))
+  @Option(help: ArgumentHelp("Port for peer connections.", valueName: "port"))
   var peerPort: UInt16 = 7380
-  @Flag(help: "Return once the node is a member.")
+  @Flag(help: "Return once the node is a member, and leave it running.")
   var detach = false
   @Option(
     help: ArgumentHelp(
-      "The kvnode program; default: beside kvctl, else in PATH.", valueName: "path"))
+      "Path to the kvnode binary. Default: next to kvctl, then in PATH.", valueName: "path"))
   var kvnode: String?
 
   func validate() throws {

@@ -7,15 +7,20 @@ internal import RaftTypes
 
 struct MemberToken: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "token", abstract: "Lets one more machine into an encrypted cluster.",
+    commandName: "token", abstract: "Create a join token for a new member of a TLS cluster.",
     discussion: """
-      To be run on a machine of the cluster, by whoever may read its node's data. Prints the line \
-      for the new machine: it works once, within an hour.
+      Run this on a member's machine, as a user who can read its data directory. Prints a kvnode \
+      join command for the new machine; with the Debian package, pass its token to kvctl setup \
+      --join. A token can be used once and expires after one hour.
+
+      Examples:
+        kvctl member token --data /var/lib/quoin
+        kvctl member token --data /var/lib/quoin --node 2
       """)
 
   @OptionGroup var place: ClusterDirectory
-  @Option(help: "The number of the new node, or of a member that lost its disk; default: the next.")
-  var node: UInt64?
+  @Option(help: "ID of the new node, or of a member that lost its disk. Default: the next ID.")
+  var node: NodeText?
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
@@ -30,7 +35,7 @@ struct MemberToken: AsyncParsableCommand {
       throw CommandFailure("node \(own.id) is no member of its cluster (any more)")
     }
     let taken = try members.map(\.id.number) + own.folder.expected(at: Date())
-    let number = node ?? (taken.max() ?? 0) + 1
+    let number = node?.number ?? (taken.max() ?? 0) + 1
     let token = try own.folder.makeToken(for: number, at: "\(place)", Date())
     try Printer.print("kvnode join \(token.text)")
   }

@@ -6,7 +6,7 @@ internal import KeyValueClient
 
 /// Where a value comes from.
 struct ValueOptions: ParsableArguments {
-  @Argument(help: "The value, taken as it is; - reads it from standard input.")
+  @Argument(help: "Value, stored verbatim, or - to read standard input.")
   var value: String?
 
   @Option(name: [.customShort("f"), .long], help: "Read the value from this file.")
@@ -29,27 +29,32 @@ struct ValueOptions: ParsableArguments {
 
 struct PutCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "put", abstract: "Writes a key.",
+    commandName: "put", abstract: "Set the value of a key.",
     discussion: """
-      When the reply is lost, the write is sent again: the cluster knows it by a name, and does it \
-      once. A cluster below level 2 does not, and put then fails, saying that nobody knows whether \
-      the write was applied. With --resend it sends the write again there, too: safe when nothing \
-      else writes this key until every node that was asked runs again (a frozen one may go on with \
-      the first copy).
+      If the response is lost, the write is retried with the same idempotency key and applied only \
+      once. Below cluster level 2, put instead fails and reports that the outcome is unknown. \
+      --resend retries there too. That is safe only if no other client writes the key until every \
+      contacted node is running again, because a stalled node may still submit the first attempt.
+
+      Examples:
+        kvctl put greeting hello
+        kvctl put workers/7 alive --ttl 30s
+        kvctl put config/shop --file shop.yaml
+        kvctl put -- flags --verbose
       """)
 
-  @Argument(help: "The key, with escapes.")
+  @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyText
   @OptionGroup var value: ValueOptions
-  @Option(help: "The key goes after this long, unless it is written again: 30s, 5m, 1h.")
+  @Option(help: "Delete the key after this time unless it is written again: 30s, 5m, 1h.")
   var ttl: TimeText?
-  @Option(help: "The key goes when this lease ends.")
+  @Option(help: "Attach the key to the lease with this ID.")
   var lease: LeaseText?
-  @Option(help: "Only while this lock is held: $QUOIN_LOCK of kvctl lock.")
+  @Option(help: "Write only while this lock is held (fencing): $QUOIN_LOCK from kvctl lock.")
   var lock: LockText?
-  @Flag(help: "Print the key as it stood before.")
+  @Flag(help: "Also print the previous value.")
   var prev = false
-  @Flag(help: "Send again after a lost reply.")
+  @Flag(help: "Retry after a lost response, even below cluster level 2.")
   var resend = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
@@ -70,15 +75,21 @@ struct PutCommand: AsyncParsableCommand {
 
 struct CasCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cas", abstract: "Writes a key only if nobody changed it.",
-    discussion: "Exit status 3 when the key is not as expected; nothing was written then.")
+    commandName: "cas", abstract: "Compare-and-swap: set a key only if it is unchanged.",
+    discussion: """
+      Requires --revision or --absent. If the comparison fails, writes nothing and exits with 3.
 
-  @Argument(help: "The key, with escapes.")
+      Examples:
+        kvctl cas owner ann --absent
+        kvctl cas owner bob --revision 42
+      """)
+
+  @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyText
   @OptionGroup var value: ValueOptions
-  @Option(help: "The key must last have been written at this revision (get -o json shows it).")
+  @Option(help: "Require this modification revision, as shown by get -o json.")
   var revision: UInt64?
-  @Flag(help: "The key must not exist.")
+  @Flag(help: "Require that the key does not exist.")
   var absent = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

@@ -4,19 +4,23 @@ internal import ClusterAdmin
 /// `recover address`: the way out when so many machines have other addresses that nobody can lead.
 struct RecoverAddress: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "address",
-    abstract: "Tells stopped nodes where the members are now, when there is no leader to tell.",
+    commandName: "address", abstract: "Update member addresses offline, when there is no leader.",
     discussion: """
-      Nothing of the data changes, and nothing is lost. Run it on every machine, for the directory \
-      there, with the same --members; set listen.peer and listen.client in each node.yaml; start \
-      the nodes. The first leader writes the addresses into the membership. While there is a \
-      leader, kvctl member address does the same for one member.
+      Use this when so many addresses changed that no leader can be elected. No data is changed or \
+      lost. On every machine, stop the node, run this on its data directory with the same \
+      --members, set listen.peer and listen.client in node.yaml, and start the node. The first \
+      leader commits the new addresses. If the cluster has a leader, use kvctl member address \
+      instead.
+
+      Examples:
+        kvctl recover address /var/lib/quoin/n1 \\
+          --members 1=10.1.0.1:7380/10.1.0.1:7379,2=10.1.0.2:7380/10.1.0.2:7379
       """)
 
   @OptionGroup var subject: RecoverCommand.Subject
   @Option(
     help: ArgumentHelp(
-      "All members, with their addresses for peers and for clients.",
+      "All members, as ID=PEER_ADDRESS/CLIENT_ADDRESS.",
       valueName: "id=host:port/host:port,…"))
   var members: String
 

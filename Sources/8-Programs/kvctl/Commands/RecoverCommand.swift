@@ -6,19 +6,18 @@ internal import RaftTypes
 
 struct RecoverCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "recover",
-    abstract: "Makes a cluster of the disks that are left, when a majority is lost for good.",
+    commandName: "recover", abstract: "Recover a cluster after permanent loss of quorum.",
     discussion: """
-      Stop all nodes that are left, and name their data directories; on several machines, copy \
-      them to one. A node whose disk comes back later belongs to the old epoch and is refused: \
-      wipe it and add it again. docs/guides/RECOVERY.md tells the whole procedure.
+      Stop all surviving nodes and pass their data directories, copied to one machine if \
+      necessary. Recovery starts a new epoch. A lost node that returns with its old data is \
+      rejected: delete its data and add it again. See docs/guides/RECOVERY.md for the full \
+      procedure.
       """,
     subcommands: [Plan.self, Apply.self, RecoverAddress.self])
 
   /// The directories that are left.
   struct Subject: ParsableArguments {
-    @Argument(
-      help: ArgumentHelp("Data directories of nodes that are stopped: DIR/nK.", valueName: "dir"))
+    @Argument(help: ArgumentHelp("Data directories of stopped nodes (DIR/nK).", valueName: "dir"))
     var directories: [String]
 
     func validate() throws {
@@ -31,7 +30,13 @@ struct RecoverCommand: ParsableCommand {
 
   struct Plan: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Says what would be kept, and what may be lost. Changes nothing.")
+      abstract: "Show what a recovery would keep and what may be lost.",
+      discussion: """
+        Changes nothing.
+
+        Examples:
+          kvctl recover plan /var/lib/quoin/n1 copies/n2
+        """)
 
     @OptionGroup var subject: Subject
     @OptionGroup var output: OutputOptions
@@ -46,21 +51,26 @@ struct RecoverCommand: ParsableCommand {
 
   struct Apply: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Writes what the plan keeps into the directories, as a new epoch of the cluster.",
+      abstract: "Rewrite the data directories as a new cluster epoch.",
       discussion: """
-        What a directory held goes to its folder before-epoch-N; nothing is deleted. The command \
-        may be interrupted and repeated. Afterwards start the nodes as usual.
+        Nothing is deleted: the previous contents of each directory are moved to its \
+        before-epoch-N subdirectory. The command is safe to interrupt and rerun. Afterwards, start \
+        the nodes as usual.
+
+        Examples:
+          kvctl recover apply /var/lib/quoin/n1 copies/n2
+          kvctl recover apply /var/lib/quoin/n1 copies/n2 --keep-node 1 --yes
         """)
 
     @OptionGroup var subject: Subject
     @Option(
       help: ArgumentHelp(
-        "Go on with these nodes only; default: all whose directories are named.",
+        "IDs of the nodes to keep as members. Default: all the given directories' nodes.",
         valueName: "id,…"))
     var keepNode: String?
-    @Flag(help: "Do not ask.")
+    @Flag(help: "Do not ask for confirmation.")
     var yes = false
-    @Flag(help: "Go on although the disks are a majority, which needs no recovery.")
+    @Flag(help: "Proceed even if the directories form a quorum and need no recovery.")
     var despiteQuorum = false
 
     func run() throws {

@@ -7,27 +7,34 @@ internal import KeyValueStore
 
 struct RestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "restore", abstract: "Restores to a point in time from a backup directory.",
+    commandName: "restore", abstract: "Restore to a point in time from a backup directory.",
     discussion: """
-      Makes the state of that second, checks it, and says what it holds. --file saves it as a \
-      snapshot, of which kvctl snapshot restore makes a cluster. --prefix makes keys of a cluster \
-      that runs what they were then, as revert does: newer ones are deleted.
+      Rebuilds and verifies the state at the given time, to the second, and prints a summary. \
+      --file saves that state as a snapshot for kvctl snapshot restore. --prefix restores keys in \
+      a running cluster and, like kvctl revert, deletes keys created since. With neither option, \
+      nothing is changed.
+
+      Examples:
+        kvctl restore /var/backups/quoin
+        kvctl restore /var/backups/quoin --at '2 days ago' --file then.snap
+        kvctl restore /var/backups/quoin --at '1 hour ago' --prefix shop/ --dry-run
       """)
 
-  @Argument(help: "What a node's backup.to names, or a copy of it.")
+  @Argument(help: "Backup directory (a node's backup.to), or a copy of it.")
   var directory: String
   @Option(
     help: ArgumentHelp(
-      "'10 minutes ago', 14:05, '2026-12-01 14:05:30'; default: the newest.", valueName: "time"),
+      "Time to restore: '10 minutes ago', 14:05, '2026-12-01 14:05:30'. Default: latest.",
+      valueName: "time"),
     transform: PointInTime.option)
   var at: PointInTime?
-  @Option(help: "Save the state as this snapshot; - is standard output.")
+  @Option(help: "Save the state to this snapshot file, or - for standard output.")
   var file: String?
-  @Option(help: "Put back the keys with this prefix; every key is \"\" --all.")
+  @Option(help: "Restore the keys with this prefix in the running cluster.")
   var prefix: KeyText?
-  @Flag(help: "The prefix may be empty: every key there is.")
+  @Flag(help: "Allow an empty prefix, which restores all keys.")
   var all = false
-  @Flag(help: "With --prefix: only print what would be done.")
+  @Flag(help: "With --prefix: print the changes without applying them.")
   var dryRun = false
   @OptionGroup var connection: ConnectionOptions
 

@@ -5,25 +5,29 @@ internal import KeyValueClient
 
 struct RevertCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "revert", abstract: "Makes keys again what they were at a time.",
+    commandName: "revert", abstract: "Revert keys to an earlier time or revision.",
     discussion: """
-      Values that changed since are put back, deleted keys return, and newer keys are deleted. \
-      History keeps what was there before, so that a revert can be reverted, too. Keys that had a \
-      lease return without one. --dry-run shows what would be done.
+      Restores changed and deleted keys from the MVCC history, and deletes keys created since. The \
+      changes are ordinary writes, so a revert can itself be reverted. Keys are restored without \
+      their leases.
+
+      Examples:
+        kvctl revert config/ --at '10 minutes ago' --dry-run
+        kvctl revert config/ --revision 4200
       """)
 
-  @Argument(help: "Only keys with this prefix, with escapes; every key is \"\" --all.")
+  @Argument(help: "Prefix of the keys to revert (accepts escapes).")
   var prefix: KeyText
   @Option(
     help: ArgumentHelp(
-      "The time: '10 minutes ago', 14:05, '2026-12-01 14:05:30'.", valueName: "time"),
+      "Time to revert to: '10 minutes ago', 14:05, '2026-12-01 14:05:30'.", valueName: "time"),
     transform: PointInTime.option)
   var at: PointInTime?
-  @Option(help: "The revision, in place of a time.")
+  @Option(help: "Revision to revert to, instead of --at.")
   var revision: UInt64?
-  @Flag(help: "The prefix may be empty: every key there is.")
+  @Flag(help: "Allow an empty prefix, which reverts all keys.")
   var all = false
-  @Flag(help: "Only print what would be done: put or delete, a tab, the key.")
+  @Flag(help: "Print the changes (put or delete, a tab, the key) without applying them.")
   var dryRun = false
   @OptionGroup var connection: ConnectionOptions
 

@@ -10,36 +10,42 @@ internal import NodeConfig
 /// From an installed package to a node that serves.
 struct SetupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "setup", abstract: "Makes this machine a node of a cluster, new or running.",
+    commandName: "setup", abstract: "Set up this machine to create or join a cluster.",
     discussion: """
-      As root, once on each machine: kvctl setup --host 10.0.0.1 on the first, which prints the \
-      lines for the next ones. Writes the node's number, directory and addresses into its \
-      configuration and starts its service. A new cluster is encrypted, and users must sign in. \
-      Where a node has data already, nothing is changed.
+      Run this as root, once on each machine. It writes the node's ID, data directory and \
+      addresses to the configuration file and starts the service. The first machine prints the \
+      commands for the others. A new cluster has TLS and authentication enabled. If the node \
+      already has data, nothing is changed.
+
+      Examples:
+        kvctl setup --host 10.0.0.1 --vip 10.0.0.100
+        kvctl setup --host 10.0.0.2 --vip 10.0.0.100 --join TOKEN
       """)
 
-  @Option(
-    help: ArgumentHelp("This machine's address, as all others reach it.", valueName: "address"))
+  @Option(help: ArgumentHelp("Address at which others reach this machine.", valueName: "address"))
   var host: String
   @Option(
     help: ArgumentHelp(
-      "A node of the cluster to join, or a token of it; without it a new cluster begins.",
+      "Join token or, for a cluster without TLS, a member's address. Omit to create a cluster.",
       valueName: "address"))
   var join: String?
   @Option(
     help: ArgumentHelp(
-      "A free address of this network, which follows the leader; the same on each machine.",
+      """
+      Virtual IP (VIP) that follows the leader: an unused address in this subnet, the same on \
+      every machine.
+      """,
       valueName: "address"))
   var vip: String?
-  @Flag(help: "The new cluster encrypts nothing, and answers everybody.")
+  @Flag(help: "Create the cluster without TLS or authentication.")
   var plain = false
-  @Option(help: ArgumentHelp("Where clients are answered.", valueName: "port"))
+  @Option(help: ArgumentHelp("Port for client connections.", valueName: "port"))
   var clientPort: UInt16 = 7379
-  @Option(help: ArgumentHelp("Where the other nodes are answered.", valueName: "port"))
+  @Option(help: ArgumentHelp("Port for peer connections.", valueName: "port"))
   var peerPort: UInt16 = 7380
-  @Option(help: ArgumentHelp("The node's configuration.", valueName: "file"))
+  @Option(help: ArgumentHelp("Node configuration file.", valueName: "file"))
   var config = "/etc/quoin/node.yaml"
-  @Option(help: ArgumentHelp("The directory that gets the node's data.", valueName: "dir"))
+  @Option(help: ArgumentHelp("Parent directory of the node's data directory.", valueName: "dir"))
   var data = "/var/lib/quoin"
 
   func validate() throws {

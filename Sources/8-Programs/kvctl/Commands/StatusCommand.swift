@@ -4,11 +4,14 @@ internal import ClusterAdmin
 
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "status", abstract: "Shows the cluster on one screen.",
+    commandName: "status", abstract: "Show the status of the cluster and its nodes.",
     discussion: """
-      Asks every endpoint and puts the answers together. json is the document of GET /v1/cluster, \
-      from the node that knows best. \
-      Exit status 4 when the cluster has no leader.
+      Queries every endpoint and combines the responses. -o json prints the response of GET \
+      /v1/cluster from the best-informed node. Exits with 4 if the cluster has no leader.
+
+      Examples:
+        kvctl status
+        kvctl status --endpoints 10.0.0.1:7379,10.0.0.2:7379 -o json
       """)
 
   @OptionGroup var connection: ConnectionOptions

@@ -4,10 +4,16 @@ internal import ClusterAdmin
 
 struct TopCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "top", abstract: "Shows the cluster live, until Ctrl-C.",
-    discussion: "What status shows, and the writes a second. A browser shows more, at any node.")
+    commandName: "top", abstract: "Show live cluster status until Ctrl-C.",
+    discussion: """
+      Shows the output of kvctl status and the write rate. For more detail, open the dashboard at \
+      any node's client address in a browser.
 
-  @Option(help: ArgumentHelp("Look again after this long.", valueName: "time"))
+      Examples:
+        kvctl top --interval 2s
+      """)
+
+  @Option(help: ArgumentHelp("Refresh interval.", valueName: "time"))
   var interval = TimeText(.seconds(1))
   @OptionGroup var connection: ConnectionOptions
 

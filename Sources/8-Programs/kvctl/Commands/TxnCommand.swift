@@ -4,14 +4,17 @@ internal import KeyValueClient
 
 struct TxnCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "txn", abstract: "Does several things at one revision, if conditions hold.",
+    commandName: "txn", abstract: "Run an atomic transaction.",
     discussion: """
-      Reads the document of POST /v1/txn: {"compare":[…],"success":[…],"failure":[…]}, and prints \
-      the server's answer. Exit status 3 when a comparison failed (what stands under "failure" was \
-      done then).
+      Reads a POST /v1/txn request body, {"compare":[…],"success":[…],"failure":[…]}, and prints \
+      the response. Exits with 3 if a comparison failed, in which case the failure branch was \
+      executed.
+
+      Examples:
+        kvctl txn transfer.json
       """)
 
-  @Argument(help: "A file with the document; - or nothing: standard input.")
+  @Argument(help: "File with the JSON request, or - for standard input.")
   var file: String = "-"
   @OptionGroup var connection: ConnectionOptions
 

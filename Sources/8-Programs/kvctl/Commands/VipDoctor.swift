@@ -3,17 +3,22 @@ internal import LinuxNetwork
 
 struct VipDoctor: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "doctor",
-    abstract: "Says what this host can do for the address, and what stands in its way.",
+    commandName: "doctor", abstract: "Check whether this host can hold the VIP.",
     discussion: """
-      Best asked as root: the kernel's gate is tried for real, on the loopback interface, with an \
-      address of documentation. Nothing else is changed. The tier is what ends a hold when kvnode \
-      and vipguard are dead: gate, to the millisecond, or lifetime, in seconds.
-      Exit status 1 when the address cannot be held here.
+      Run this as root. It tests the nftables fence on the loopback interface with an address \
+      reserved for documentation, and changes nothing else. The reported tier is the mechanism \
+      that fences the VIP if both kvnode and vipguard die: gate (nftables, within milliseconds) or \
+      lifetime (address expiry, within seconds).
+
+      Exits with 1 if this host cannot hold the VIP.
+
+      Examples:
+        kvctl vip doctor --interface eth0
+        kvctl vip doctor --interface eth0 --address 10.0.0.100
       """)
 
-  @Option(help: "Where the address is to be.") var interface: String
-  @Option(help: ArgumentHelp("Default: what the cluster says.", valueName: "ip"))
+  @Option(help: "Network interface for the VIP.") var interface: String
+  @Option(help: ArgumentHelp("IP address to check. Default: the cluster's VIP.", valueName: "ip"))
   var address: String?
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

@@ -5,11 +5,14 @@ internal import KeyValueClient
 
 struct VipHistory: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "history", abstract: "Shows who held the address, how each time ended, and gaps.",
+    commandName: "history", abstract: "Show past VIP holders and failover gaps.",
     discussion: """
-      As the log has it, the same on every node, with all that was known when it was asked for. \
-      Times are those that leaders wrote into the log. GAP lies between the end of one holder, as \
-      far as it told, and the next one's first moment.
+      The history comes from the Raft log, so it is the same on every node and uses the leaders' \
+      timestamps. It includes everything committed before the request. GAP is the time from one \
+      holder's last reported moment to the next holder's first.
+
+      Examples:
+        kvctl vip history
       """)
 
   @OptionGroup var connection: ConnectionOptions

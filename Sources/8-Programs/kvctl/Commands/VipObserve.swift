@@ -7,20 +7,23 @@ internal import NetworkTypes
 
 struct VipObserve: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "observe",
-    abstract: "Watches a segment: who answers for the address, moves, two holders, nobody.",
+    commandName: "observe", abstract: "Monitor the network for VIP failovers, gaps and conflicts.",
     discussion: """
-      Asks who has the address every 10 ms, by ARP or neighbour discovery, and listens to all that \
-      claim it. Needs CAP_NET_RAW, and a host that is not a member: a holder does not hear itself. \
-      Ends after --seconds, or with Ctrl-C. json is one object a line, times in nanoseconds of \
-      CLOCK_BOOTTIME.
-      Exit status 1 when two holders were seen.
+      Probes for the VIP every 10 ms with ARP or IPv6 neighbor discovery, and reports every host \
+      that claims it. Requires CAP_NET_RAW. Run it on a host that is not a member, because a \
+      holder cannot see its own replies. -o json prints one object per line, with times in \
+      nanoseconds of CLOCK_BOOTTIME.
+
+      Exits with 1 if two hosts held the VIP at the same time.
+
+      Examples:
+        kvctl vip observe --interface eth0 --seconds 60
       """)
 
-  @Option(help: "Where the segment is.") var interface: String
-  @Option(help: ArgumentHelp("Default: what the cluster says.", valueName: "ip"))
+  @Option(help: "Network interface on the VIP's segment.") var interface: String
+  @Option(help: ArgumentHelp("IP address to monitor. Default: the cluster's VIP.", valueName: "ip"))
   var address: String?
-  @Option(help: "For so long; else until it is ended.") var seconds: UInt64?
+  @Option(help: "Duration in seconds. Default: until Ctrl-C.") var seconds: UInt64?
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 

@@ -6,12 +6,16 @@ internal import RaftTypes
 
 struct VipStatus: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "status", abstract: "Shows who holds the address, and how.",
+    commandName: "status", abstract: "Show which node holds the VIP.",
     discussion: """
-      Every node answers for itself. LEASE is how long the kernel would let the holder answer when \
-      nothing is heard of it any more; TIER is what ends it then: gate, to the millisecond, or \
-      lifetime, in seconds.
-      Exit status 4 when nobody holds it.
+      Each node reports its own state. LEASE is how long the kernel keeps serving the VIP if the \
+      holder stops renewing it. TIER is the mechanism that then fences it: gate (nftables, within \
+      milliseconds) or lifetime (address expiry, within seconds).
+
+      Exits with 4 if no node holds the VIP.
+
+      Examples:
+        kvctl vip status
       """)
 
   @OptionGroup var connection: ConnectionOptions
@@ -28,11 +32,14 @@ struct VipStatus: AsyncParsableCommand {
 
 struct VipAnnounce: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "announce",
-    abstract: "Has the holder tell the segment again where the address is.",
+    commandName: "announce", abstract: "Re-announce the VIP to the network (gratuitous ARP).",
     discussion: """
-      For caches that went stale, as after a switch was replaced. The holder announces by itself \
-      when it takes the address, some seconds long, and every 30 s after that.
+      Refreshes stale ARP and IPv6 neighbor caches, for example after replacing a switch. The \
+      holder also announces automatically: for a few seconds after it acquires the VIP, then every \
+      30 seconds.
+
+      Examples:
+        kvctl vip announce
       """)
 
   @OptionGroup var connection: ConnectionOptions

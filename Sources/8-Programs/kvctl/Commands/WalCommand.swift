@@ -5,12 +5,12 @@ internal import WriteAheadLog
 
 struct WalCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "wal", abstract: "Looks into a node's data directory, changing nothing.",
+    commandName: "wal", abstract: "Inspect a node's write-ahead log (read-only).",
     subcommands: [Dump.self, Verify.self])
 
   /// What is common to both.
   struct Subject: ParsableArguments {
-    @Argument(help: ArgumentHelp("The data directory of one node: DIR/nK.", valueName: "dir"))
+    @Argument(help: ArgumentHelp("Data directory of one node (DIR/nK).", valueName: "dir"))
     var directory: String
 
     /// Hands every finding to `visit`; warns when a node runs on the directory.
@@ -33,9 +33,14 @@ struct WalCommand: ParsableCommand {
 
   struct Dump: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Prints identity, ballot, snapshots and every entry of the log.",
-      discussion:
-        "json prints an object on each line, of kind identity, ballot, snapshot, segment, …")
+      abstract: "Print a node's identity, hard state, snapshots and log entries.",
+      discussion: """
+        -o json prints one object per line. Its kind is identity, ballot (the hard state: term and \
+        vote), snapshot, segment, and so on.
+
+        Examples:
+          kvctl wal dump /var/lib/quoin/n1
+        """)
 
     @OptionGroup var subject: Subject
     @OptionGroup var output: OutputOptions
@@ -58,10 +63,13 @@ struct WalCommand: ParsableCommand {
 
   struct Verify: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Checks every byte of the log, the ballot and the snapshots.",
+      abstract: "Check the log, hard state and snapshots for corruption.",
       discussion: """
-        A torn tail is no damage: nobody was promised what it held, and the next start cuts it \
-        off. Exit status 1 when anything else is wrong.
+        A torn write at the end of the log is not corruption: it was never acknowledged, and is \
+        truncated at the next start. Exits with 1 on any other problem.
+
+        Examples:
+          kvctl wal verify /var/lib/quoin/n1
         """)
 
     @OptionGroup var subject: Subject

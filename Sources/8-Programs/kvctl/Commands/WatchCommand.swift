@@ -7,27 +7,32 @@ internal import KeyValueClient
 
 struct WatchCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "watch", abstract: "Prints changes as they happen, or runs a command for each.",
+    commandName: "watch", abstract: "Stream changes, or run a command for each.",
     discussion: """
-      simple prints revision, put or delete, key and value, with tabs between them and escapes; \
-      json prints a line for each revision. A lost connection is replaced, and nothing is missed.
+      Prints the revision, put or delete, the key and the value, escaped and separated by tabs. -o \
+      json prints one line per revision. The watch resumes after a lost connection without missing \
+      events.
 
-      A command finds the change in QUOIN_REVISION, QUOIN_TYPE, QUOIN_KEY and QUOIN_VALUE, and the \
-      exact value as its standard input. QUOIN_KEY_ESCAPED is the key as kvctl's arguments take \
-      it. The next change waits until it is done:
-      kvctl watch --prefix config/ -- systemctl reload shop
+      A command receives the event in QUOIN_REVISION, QUOIN_TYPE, QUOIN_KEY and QUOIN_VALUE, and \
+      the exact value on standard input. QUOIN_KEY_ESCAPED is the key in the form that kvctl \
+      accepts. Events are handled one at a time.
+
+      Examples:
+        kvctl watch greeting
+        kvctl watch --prefix config/ --from 4200
+        kvctl watch --prefix config/ -- systemctl reload shop
       """)
 
-  @Argument(help: "The key, with escapes.")
+  @Argument(help: "Key or prefix to watch (accepts escapes).")
   var key: KeyText
-  @Flag(help: "Every key that begins so.")
+  @Flag(help: "Watch all keys with this prefix.")
   var prefix = false
-  @Option(help: "Begin with this revision, which may be past; else with what comes now.")
+  @Option(help: "Start at this revision, which can be in the past. Default: only new events.")
   var from: UInt64?
   @OptionGroup var stop: StopOptions
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
-  @Argument(parsing: .postTerminator, help: "What to run for each change.")
+  @Argument(parsing: .postTerminator, help: "Command to run for each event, after --.")
   var command: [String] = []
 
   func validate() throws {

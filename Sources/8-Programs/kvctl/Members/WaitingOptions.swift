@@ -6,9 +6,9 @@ internal import RaftTypes
 
 /// Whether a command that changes the membership waits for what follows from it.
 struct WaitingOptions: ParsableArguments {
-  @Flag(help: "Return once the change has begun; kvctl member ls shows how it goes on.")
+  @Flag(help: "Return once the change has started. Follow it with kvctl member ls.")
   var noWait = false
-  @Option(help: ArgumentHelp("Wait this long for the change to end.", valueName: "time"))
+  @Option(help: ArgumentHelp("How long to wait for the change to complete.", valueName: "time"))
   var patience: TimeText = TimeText(.seconds(600))
 
   /// Shows how `node` comes to the standing that was asked for, and says when it has.

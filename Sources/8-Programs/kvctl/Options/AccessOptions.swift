@@ -7,28 +7,27 @@ struct AccessOptions: ParsableArguments {
   @Option(
     name: .customLong("cacert"),
     help: ArgumentHelp(
-      "Who must have signed the nodes' certificates.",
+      "CA certificate that verifies the nodes' certificates.",
       discussion: """
-        Connections are encrypted then, as with endpoints of https://. Default: $QUOIN_CACERT; for \
-        a node on this machine, what its directory holds.
+        Enables TLS, as https:// endpoints do. Default: $QUOIN_CACERT or, for a node on this \
+        machine, the CA certificate in its data directory.
         """, valueName: "file"))
   var authorityFile: String?
   @Option(
     name: .customLong("cert"),
-    help: ArgumentHelp(
-      "This user's certificate; default $QUOIN_CERT.", valueName: "file"))
+    help: ArgumentHelp("Client certificate for mTLS. Default: $QUOIN_CERT.", valueName: "file"))
   var certificateFile: String?
   @Option(
     name: .customLong("key"),
-    help: ArgumentHelp("The key to it; default $QUOIN_KEY.", valueName: "file"))
+    help: ArgumentHelp("Private key of --cert. Default: $QUOIN_KEY.", valueName: "file"))
   var keyFile: String?
 
   @Option(
     help: ArgumentHelp(
-      "As whom to ask, where users must sign in.",
+      "User to authenticate as.",
       discussion: """
-        Default: $QUOIN_USER, else what `kvctl login` has kept. A name without a password takes it \
-        from the file $QUOIN_PASSWORD_FILE, or asks for it.
+        Default: $QUOIN_USER, then the token saved by kvctl login. If the password is omitted, it \
+        is read from the file $QUOIN_PASSWORD_FILE or prompted for.
         """, valueName: "name[:password]"))
   var user: String?
 

@@ -10,14 +10,15 @@ internal import NetworkTypes
 struct ConnectionOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Where to connect, in order of preference, separated by commas.",
+      "Comma-separated client endpoints, in order of preference.",
       discussion: """
-        Default: $QUOIN_ENDPOINTS, else the local cluster: 127.0.0.100:7379, then 127.0.0.1:7381 \
-        to 7383; where nobody listens there, this machine's node at the usual port, 7379.
+        Default: $QUOIN_ENDPOINTS; then the local cluster, if one is running (127.0.0.100:7379, \
+        127.0.0.1:7381 to 7383); then this machine's node on port 7379.
         """, valueName: "host:port,…"))
   var endpoints: String?
 
-  @Option(help: ArgumentHelp("Give up after this long: 500ms, 5s, 1m.", valueName: "time"))
+  @Option(
+    help: ArgumentHelp("Request timeout, including retries: 500ms, 5s, 1m.", valueName: "time"))
   var timeout: TimeText = TimeText(.seconds(5))
 
   @OptionGroup var access: AccessOptions
@@ -122,7 +123,7 @@ enum OutputFormat: String, ExpressibleByArgument, CaseIterable, Sendable {
 struct OutputOptions: ParsableArguments {
   @Option(
     name: [.customShort("o"), .customLong("output")],
-    help: "simple: bare values, one a line; json: one document; table: columns for people.")
+    help: "Output format: simple for plain text, json for programs, table for aligned columns.")
   var format: OutputFormat = .simple
 }
 

@@ -3,10 +3,10 @@ internal import ClientProtocol
 
 /// Which keys: a prefix, or a start and an end.
 struct RangeOptions: ParsableArguments {
-  @Option(help: "From this key on, with escapes.")
+  @Option(help: "First key of the range (inclusive).")
   var start: KeyText?
 
-  @Option(help: "Up to, and without, this key.")
+  @Option(help: "End of the range (exclusive).")
   var end: KeyText?
 
   /// - Parameter prefix: as given on the command line; nil: none.

@@ -8,7 +8,10 @@ internal import KeyValueClient
 struct StopOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "How long the command's processes get to exit: by themselves after it, and before SIGKILL.",
+      """
+      Grace period before SIGKILL. Processes that outlive the command also get this long to exit \
+      before SIGTERM.
+      """,
       valueName: "time"))
   var killAfter = TimeText(.seconds(5))
 

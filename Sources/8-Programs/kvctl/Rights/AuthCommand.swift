@@ -4,12 +4,16 @@ internal import KeyValueClient
 
 struct AuthCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "auth", abstract: "Whether users must sign in.",
+    commandName: "auth", abstract: "Enable, disable or inspect authentication.",
     subcommands: [Status.self, Enable.self, Disable.self], defaultSubcommand: Status.self)
 
   struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Says whether users must sign in, and who you are.")
+      abstract: "Show whether authentication is enabled, and the current user.",
+      discussion: """
+        Examples:
+          kvctl auth status
+        """)
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
@@ -29,13 +33,18 @@ struct AuthCommand: AsyncParsableCommand {
 
   struct Enable: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "From now on users must sign in.",
+      abstract: "Enable authentication.",
       discussion: """
-        Where there is no user root yet, asks for his password and makes him. Programs that name \
-        no user are refused from then on: give each its own first (kvctl user add).
+        If the root user does not exist, prompts for its password, creates it and logs in as root. \
+        Unauthenticated clients are rejected immediately, so give each application a user first \
+        (kvctl user add).
+
+        Examples:
+          kvctl auth enable
+          kvctl auth enable --password-file root-password
         """)
 
-    @Option(help: ArgumentHelp("Read root's password from this file.", valueName: "path"))
+    @Option(help: ArgumentHelp("Read the root password from this file.", valueName: "path"))
     var passwordFile: String?
     @OptionGroup var connection: ConnectionOptions
 
@@ -58,7 +67,13 @@ struct AuthCommand: AsyncParsableCommand {
 
   struct Disable: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Opens the cluster to everybody who can reach it.")
+      abstract: "Disable authentication.",
+      discussion: """
+        Anyone who can reach the cluster then has full access.
+
+        Examples:
+          kvctl auth disable --user root
+        """)
 
     @OptionGroup var connection: ConnectionOptions
 
@@ -70,13 +85,17 @@ struct AuthCommand: AsyncParsableCommand {
 
 struct LoginCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "login", abstract: "Signs in, and stays so for some hours.",
+    commandName: "login", abstract: "Log in and save a token for later commands.",
     discussion: """
-      Keeps a token in ~/.config/quoin/login, for these endpoints. It ends after twelve hours, \
-      with kvctl logout, and when the user gets another password or other rights.
+      The token is saved in ~/.config/quoin/login and used only for the same endpoints. It expires \
+      after 12 hours, or when the user's password or permissions change. kvctl logout deletes it.
+
+      Examples:
+        kvctl login
+        kvctl login ann
       """)
 
-  @Argument(help: "The user.") var name = "root"
+  @Argument(help: "User name.") var name = "root"
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
@@ -92,7 +111,11 @@ struct LoginCommand: AsyncParsableCommand {
 
 struct LogoutCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "logout", abstract: "Forgets what kvctl login has kept for this cluster.")
+    commandName: "logout", abstract: "Delete the saved login token for this cluster.",
+    discussion: """
+      Examples:
+        kvctl logout
+      """)
 
   @OptionGroup var connection: ConnectionOptions
 

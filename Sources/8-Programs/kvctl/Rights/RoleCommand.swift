@@ -5,13 +5,20 @@ internal import KeyValueClient
 
 struct RoleCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "role", abstract: "What users may do with which keys.",
+    commandName: "role", abstract: "Manage RBAC roles and their permissions.",
     subcommands: [List.self, Add.self, Remove.self, Permit.self, Forbid.self],
     defaultSubcommand: List.self)
 
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "ls", abstract: "Shows the roles and what they may do.")
+      commandName: "ls", abstract: "List roles.",
+      discussion: """
+        With -o table or -o json, also shows their permissions.
+
+        Examples:
+          kvctl role ls -o table
+        """,
+      aliases: ["list"])
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
@@ -48,9 +55,13 @@ struct RoleCommand: AsyncParsableCommand {
 
   struct Add: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Adds a role, which may do nothing yet.")
+      abstract: "Create a role with no permissions.",
+      discussion: """
+        Examples:
+          kvctl role add web
+        """)
 
-    @Argument(help: "What the role is called.") var name: String
+    @Argument(help: "Role name.") var name: String
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
@@ -60,9 +71,13 @@ struct RoleCommand: AsyncParsableCommand {
 
   struct Remove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "rm", abstract: "Removes a role; all users lose it.")
+      commandName: "rm", abstract: "Delete a role and revoke it from all users.",
+      discussion: """
+        Examples:
+          kvctl role rm web
+        """)
 
-    @Argument(help: "The role.") var name: String
+    @Argument(help: "Role name.") var name: String
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
@@ -72,11 +87,15 @@ struct RoleCommand: AsyncParsableCommand {
 
   struct Permit: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Lets a role read or write keys.",
-      discussion: "kvctl role permit web readwrite shop/ --prefix")
+      abstract: "Grant a role permission on a key, prefix or range.",
+      discussion: """
+        Examples:
+          kvctl role permit web readwrite shop/ --prefix
+          kvctl role permit web read config/motd
+        """)
 
-    @Argument(help: "The role.") var name: String
-    @Argument(help: "read, write or readwrite.") var access: String
+    @Argument(help: "Role name.") var name: String
+    @Argument(help: "Permission type: read, write or readwrite.") var access: String
     @OptionGroup var keys: KeysOfRole
     @OptionGroup var connection: ConnectionOptions
 
@@ -95,9 +114,15 @@ struct RoleCommand: AsyncParsableCommand {
 
   struct Forbid: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Takes back what was permitted for exactly these keys.")
+      abstract: "Revoke a permission from a role.",
+      discussion: """
+        The key, prefix or range must match the granted one exactly.
 
-    @Argument(help: "The role.") var name: String
+        Examples:
+          kvctl role forbid web shop/ --prefix
+        """)
+
+    @Argument(help: "Role name.") var name: String
     @OptionGroup var keys: KeysOfRole
     @OptionGroup var connection: ConnectionOptions
 
@@ -109,9 +134,9 @@ struct RoleCommand: AsyncParsableCommand {
 
 /// Which keys a role is permitted.
 struct KeysOfRole: ParsableArguments {
-  @Argument(help: "The key.") var key: KeyText
-  @Flag(help: "All keys that begin so; an empty key means all there are.") var prefix = false
-  @Option(help: ArgumentHelp("All keys from the first up to this one.", valueName: "key"))
+  @Argument(help: "Key, prefix or first key of the range.") var key: KeyText
+  @Flag(help: "Treat the key as a prefix. An empty prefix matches all keys.") var prefix = false
+  @Option(help: ArgumentHelp("End of the range (exclusive).", valueName: "key"))
   var end: KeyText?
 
   func validate() throws {

@@ -3,14 +3,21 @@ internal import KeyValueClient
 
 struct UsersCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "user", abstract: "Who may come in, and with which roles.",
+    commandName: "user", abstract: "Manage users and their roles.",
     subcommands: [
       List.self, Add.self, Remove.self, Password.self, Grant.self, Revoke.self,
     ], defaultSubcommand: List.self)
 
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "ls", abstract: "Shows the users and their roles.")
+      commandName: "ls", abstract: "List users.",
+      discussion: """
+        With -o table or -o json, also shows their roles.
+
+        Examples:
+          kvctl user ls -o table
+        """,
+      aliases: ["list"])
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
@@ -37,14 +44,21 @@ struct UsersCommand: AsyncParsableCommand {
 
   struct Add: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Adds a user, and asks for a password.")
+      abstract: "Create a user.",
+      discussion: """
+        Prompts for a password unless --password-file or --no-password is given.
 
-    @Argument(help: "What the user is called.") var name: String
-    @Option(help: ArgumentHelp("A role that the user gets; may be repeated.", valueName: "role"))
+        Examples:
+          kvctl user add ann --role web
+          kvctl user add backup --role root --no-password
+        """)
+
+    @Argument(help: "User name.") var name: String
+    @Option(help: ArgumentHelp("Role to grant. Can be repeated.", valueName: "role"))
     var role: [String] = []
     @Option(help: ArgumentHelp("Read the password from this file.", valueName: "path"))
     var passwordFile: String?
-    @Flag(help: "Let the user in by certificate alone.") var noPassword = false
+    @Flag(help: "Authenticate this user by client certificate (mTLS) only.") var noPassword = false
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
@@ -56,9 +70,13 @@ struct UsersCommand: AsyncParsableCommand {
 
   struct Remove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "rm", abstract: "Removes a user; open watches end.")
+      commandName: "rm", abstract: "Delete a user and cancel their watches.",
+      discussion: """
+        Examples:
+          kvctl user rm ann
+        """)
 
-    @Argument(help: "The user.") var name: String
+    @Argument(help: "User name.") var name: String
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
@@ -68,9 +86,13 @@ struct UsersCommand: AsyncParsableCommand {
 
   struct Password: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "passwd", abstract: "Gives a user another password; tokens end.")
+      commandName: "passwd", abstract: "Change a user's password and invalidate their tokens.",
+      discussion: """
+        Examples:
+          kvctl user passwd ann
+        """)
 
-    @Argument(help: "The user.") var name: String
+    @Argument(help: "User name.") var name: String
     @Option(help: ArgumentHelp("Read the password from this file.", valueName: "path"))
     var passwordFile: String?
     @OptionGroup var connection: ConnectionOptions
@@ -82,10 +104,15 @@ struct UsersCommand: AsyncParsableCommand {
   }
 
   struct Grant: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Gives a user a role.")
+    static let configuration = CommandConfiguration(
+      abstract: "Grant a role to a user.",
+      discussion: """
+        Examples:
+          kvctl user grant ann web
+        """)
 
-    @Argument(help: "The user.") var name: String
-    @Argument(help: "The role.") var role: String
+    @Argument(help: "User name.") var name: String
+    @Argument(help: "Role name.") var role: String
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
@@ -94,10 +121,15 @@ struct UsersCommand: AsyncParsableCommand {
   }
 
   struct Revoke: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Takes a role from a user.")
+    static let configuration = CommandConfiguration(
+      abstract: "Revoke a role from a user.",
+      discussion: """
+        Examples:
+          kvctl user revoke ann web
+        """)
 
-    @Argument(help: "The user.") var name: String
-    @Argument(help: "The role.") var role: String
+    @Argument(help: "User name.") var name: String
+    @Argument(help: "Role name.") var role: String
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {

@@ -4,38 +4,50 @@ internal import RaftTypes
 
 struct AddressAdd: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "add", abstract: "Defines an address, or changes its definition.",
+    commandName: "add", abstract: "Create or update a service address.",
     discussion: """
-      Policies: spread, evenly over the nodes that can; pool, at most one of a name on each node; \
-      leader, with the cluster's leader; follow, only where the check passes.
-      A check asks the node itself: http(s)://127.0.0.1:8080/health, tcp://127.0.0.1:5432, or \
-      program:NAME of the host's addresses.programs. So does a hook, which runs as \
-      NAME claim|release ADDRESS SERVICE after the address came or went.
+      Policies: spread balances addresses across eligible nodes; pool puts at most one of a \
+      service's addresses on each node; leader follows the Raft leader; follow assigns the address \
+      only where the health check passes.
+
+      Each node runs the health check against its own host: http(s)://127.0.0.1:8080/health, \
+      tcp://127.0.0.1:5432, or program:NAME for a program in its addresses.programs directory. A \
+      hook is a program in the same directory. It runs as NAME claim|release ADDRESS SERVICE after \
+      the address is added or removed.
+
+      Examples:
+        kvctl address add 10.0.0.50 --name web --check tcp://127.0.0.1:80
+        kvctl address add 10.0.0.51 --name db --policy follow \\
+          --check http://127.0.0.1:8008/primary
       """)
 
-  @Argument(help: "The address, as 10.0.0.50.") var address: String
-  @Option(help: "What the service is called; addresses of one service share it.")
+  @Argument(help: "IP address, such as 10.0.0.50.") var address: String
+  @Option(help: "Service name, shared by all addresses of a service.")
   var name: String?
-  @Option(help: "spread, pool, leader or follow.") var policy: String?
-  @Option(help: ArgumentHelp("Who may hold it, the preferred first.", valueName: "id,…"))
+  @Option(help: "Placement policy: spread, pool, leader or follow.") var policy: String?
+  @Option(
+    help: ArgumentHelp("IDs of the eligible nodes, in order of preference.", valueName: "id,…"))
   var nodes: String?
-  @Option(help: "The interface; the one in the address' network if not given.")
+  @Option(help: "Network interface. Default: the one in the address's subnet.")
   var interface: String?
-  @Option(help: ArgumentHelp("How a node finds out that its service works.", valueName: "url"))
+  @Option(help: ArgumentHelp("Health check for the service.", valueName: "url"))
   var check: String?
-  @Option(help: ArgumentHelp("How often it is checked (1s).", valueName: "time"))
+  @Option(help: ArgumentHelp("Health check interval. Default: 1s.", valueName: "time"))
   var interval: String?
-  @Option(help: ArgumentHelp("A check that takes longer has failed (1s).", valueName: "time"))
+  @Option(help: ArgumentHelp("Health check timeout. Default: 1s.", valueName: "time"))
   var checkTimeout: String?
-  @Option(help: "Successes in a row that make it healthy again (2).") var rise: UInt64?
-  @Option(help: "Failures in a row that make it unhealthy (3).") var fall: UInt64?
-  @Option(help: ArgumentHelp("The program to run after it came or went.", valueName: "name"))
+  @Option(help: "Consecutive successes to become healthy. Default: 2.") var rise: UInt64?
+  @Option(help: "Consecutive failures to become unhealthy. Default: 3.") var fall: UInt64?
+  @Option(
+    help: ArgumentHelp("Program to run after the address is added or removed.", valueName: "name"))
   var hook: String?
   @Option(
     help: ArgumentHelp(
-      "Moves back to a better node once that has been healthy for so long.", valueName: "time"))
+      "Move back to a preferred node once it has been healthy this long.", valueName: "time"))
   var failback: String?
-  @Option(help: ArgumentHelp("Never on a node with an address of that service.", valueName: "name"))
+  @Option(
+    help: ArgumentHelp(
+      "Anti-affinity: never share a node with an address of this service.", valueName: "name"))
   var apart: String?
   @OptionGroup var connection: ConnectionOptions
 

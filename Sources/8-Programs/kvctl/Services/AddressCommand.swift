@@ -5,11 +5,11 @@ internal import RaftTypes
 
 struct AddressCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "address", abstract: "Addresses for services, held by whichever node can.",
+    commandName: "address", abstract: "Manage virtual IPs for your own services.",
     discussion: """
-      One node at a time holds each address; when it fails, or its service does, another takes it \
-      over. Every host says in its node.yaml (addresses.networks) which addresses may be put on \
-      it. docs/guides/ADDRESSES.md has an example for each kind of cluster.
+      One node at a time holds each service address. If that node or its service fails, the \
+      address fails over to another node. A node only accepts addresses within addresses.networks \
+      in its node.yaml. See docs/guides/ADDRESSES.md for common setups.
       """,
     subcommands: [
       List.self, AddressAdd.self, Remove.self, Move.self, AddressHistoryCommand.self,
@@ -17,11 +17,15 @@ struct AddressCommand: AsyncParsableCommand {
 
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "ls", abstract: "Shows who holds what, and who could.",
+      commandName: "ls", abstract: "List service addresses, their holders and standby nodes.",
       discussion: """
-        MAY FAIL is how many more nodes may fail, one after the other, before an address has \
-        nobody to go to. json is the document of GET /v1/addresses.
-        """)
+        MAY FAIL is the number of further nodes that can fail, one at a time, before no node can \
+        hold the address. -o json prints the response of GET /v1/addresses.
+
+        Examples:
+          kvctl address ls
+        """,
+      aliases: ["list"])
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
@@ -40,9 +44,13 @@ struct AddressCommand: AsyncParsableCommand {
 
   struct Remove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "rm", abstract: "Removes an address; its holder lets go of it.")
+      commandName: "rm", abstract: "Delete a service address and release it from its node.",
+      discussion: """
+        Examples:
+          kvctl address rm 10.0.0.50
+        """)
 
-    @Argument(help: "The address.") var address: String
+    @Argument(help: "IP address.") var address: String
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
@@ -53,22 +61,27 @@ struct AddressCommand: AsyncParsableCommand {
 
   struct Move: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "move", abstract: "Gives an address to another node.",
+      commandName: "move", abstract: "Move a service address to another node.",
       discussion: """
-        It goes as soon as that node can hold it, and stays there. Waits until it is there, for as \
-        long as --timeout says.
+        The address moves as soon as the target node can hold it, and stays there. Waits up to \
+        --timeout for the move.
+
+        Examples:
+          kvctl address move 10.0.0.50 --to 2
         """)
 
-    @Argument(help: "The address.") var address: String
-    @Option(help: ArgumentHelp("The node that gets it.", valueName: "id")) var to: UInt64
+    @Argument(help: "IP address.") var address: String
+    @Option(help: ArgumentHelp("ID of the target node.", valueName: "id")) var to: NodeText
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
       try AddressCommand.check(address)
       let client = try connection.client()
-      try await client.moveServiceAddress(address, to: NodeID(to), ifUnknown: .sendAgain)
+      try await client.moveServiceAddress(address, to: NodeID(to.number), ifUnknown: .sendAgain)
       let isThere = try await ServiceWait(client, connection.timeout).until { list in
-        list.addresses.contains { $0.address == address && $0.holder?.number == to && !$0.isMoving }
+        list.addresses.contains {
+          $0.address == address && $0.holder?.number == to.number && !$0.isMoving
+        }
       }
       guard isThere else {
         throw CommandFailure(
@@ -87,13 +100,17 @@ struct AddressCommand: AsyncParsableCommand {
 
 struct AddressHistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "history", abstract: "Shows who held an address, and why it moved.",
+    commandName: "history", abstract: "Show an address's past holders and failover reasons.",
     discussion: """
-      Times are those of the log. GAP is for how many milliseconds it was given to nobody; the \
-      time that it took to notice a failure is not in it.
+      Timestamps come from the Raft log. GAP is the time in milliseconds for which the address was \
+      unassigned, excluding failure detection.
+
+      Examples:
+        kvctl address history 10.0.0.50
+        kvctl address history web
       """)
 
-  @Argument(help: "The address, or the name of a service.") var name: String
+  @Argument(help: "IP address or service name.") var name: String
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {

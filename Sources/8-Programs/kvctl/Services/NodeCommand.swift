@@ -3,29 +3,33 @@ internal import KeyValueClient
 
 struct NodeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "node", abstract: "Takes a node out of service, and back.",
+    commandName: "node", abstract: "Drain a node for maintenance, or undrain it.",
     subcommands: [Drain.self, Undrain.self])
 
   struct Drain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Leadership and addresses leave a node; it keeps its vote and its data.",
+      abstract: "Move leadership and service addresses off a node.",
       discussion: """
-        Before maintenance. Returns once the node holds nothing that another could hold. What is \
-        drained stays so until undrain, whatever is restarted.
+        The node keeps its vote and its data. Waits until its addresses have moved, and exits with \
+        1 if it still holds one after --timeout. The node stays drained across restarts, until \
+        kvctl node undrain.
+
+        Examples:
+          kvctl node drain 2
         """)
 
-    @Argument(help: "The node.") var id: UInt64
+    @Argument(help: "Node ID.") var id: NodeText
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
       let client = try connection.client()
       let members = try await client.members().members
-      guard members.contains(where: { $0.id.number == id }) else {
+      guard members.contains(where: { $0.id.number == id.number }) else {
         throw CommandFailure("node \(id) is no member: see kvctl member ls", status: .negative)
       }
-      try await client.drainMember(NodeID(id), ifUnknown: .sendAgain)
+      try await client.drainMember(NodeID(id.number), ifUnknown: .sendAgain)
       let isEmpty = try await ServiceWait(client, connection.timeout).until { list in
-        !list.addresses.contains { $0.holder?.number == id }
+        !list.addresses.contains { $0.holder?.number == id.number }
       }
       guard isEmpty else {
         throw CommandFailure(
@@ -36,27 +40,35 @@ struct NodeCommand: AsyncParsableCommand {
 
   struct Undrain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "The node may lead and hold addresses again.")
+      abstract: "Let a drained node lead and hold addresses again.",
+      discussion: """
+        Examples:
+          kvctl node undrain 2
+        """)
 
-    @Argument(help: "The node.") var id: UInt64
+    @Argument(help: "Node ID.") var id: NodeText
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().undrainMember(NodeID(id), ifUnknown: .sendAgain)
+      try await connection.client().undrainMember(NodeID(id.number), ifUnknown: .sendAgain)
     }
   }
 }
 
 struct EndpointsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "endpoints", abstract: "Lists the addresses of a service that answer now.",
+    commandName: "endpoints", abstract: "List the live addresses of a service.",
     discussion: """
-      One address a line, for scripts, DNS or a load balancer. With --watch all of them stand in \
-      one line, and a new line comes whenever that has changed.
+      Prints one address per line, for scripts, DNS or a load balancer. With --watch, prints all \
+      addresses on one line, and a new line whenever they change.
+
+      Examples:
+        kvctl endpoints web
+        kvctl endpoints web --watch
       """)
 
-  @Argument(help: "The service's name.") var name: String
-  @Flag(help: "Go on, and say what changes.") var watch = false
+  @Argument(help: "Service name.") var name: String
+  @Flag(help: "Keep running and print the addresses after each change.") var watch = false
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {

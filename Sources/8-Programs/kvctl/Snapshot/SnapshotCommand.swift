@@ -2,6 +2,6 @@ internal import ArgumentParser
 
 struct SnapshotCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "snapshot", abstract: "Saves, checks and restores snapshots.",
+    commandName: "snapshot", abstract: "Save, verify and restore snapshots.",
     subcommands: [SnapshotSave.self, SnapshotVerify.self, SnapshotRestore.self])
 }

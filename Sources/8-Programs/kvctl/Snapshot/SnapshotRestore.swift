@@ -5,38 +5,44 @@ internal import KeyValueStore
 
 struct SnapshotRestore: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "restore", abstract: "Makes the data directories of a cluster from a snapshot.",
+    commandName: "restore", abstract: "Create a cluster's data directories from a snapshot.",
     discussion: """
-      Without --node it makes DIR/n1, DIR/n2, … for all members, for kvctl cluster up or to be \
-      copied to their machines. With --node it makes DIR for one of them; the command for the \
-      others is printed, and the same file must be given to all.
+      Without --node, creates DIR/n1, DIR/n2, … for all members. Start them with kvctl cluster up, \
+      or copy them to their machines. With --node, creates DIR for one member and prints the \
+      command for the others, which must use the same snapshot file.
 
-      The restored cluster is the old one in a later epoch: old members are refused by it. Only \
-      directories that are empty, or do not exist, are written.
+      By default, the restored cluster is the original in a later epoch, so it rejects the old \
+      members. Target directories must be empty or not exist.
+
+      Examples:
+        kvctl snapshot restore backup.snap --data restored \\
+          --members 1=127.0.0.1:7491/127.0.0.1:7481 --new-cluster
+        kvctl snapshot restore backup.snap --data /var/lib/quoin/n1 --node 1 \\
+          --members 1=10.0.0.1:7380/10.0.0.1:7379,2=10.0.0.2:7380/10.0.0.2:7379
       """)
 
-  @Argument(help: "A file of snapshot save, or of a node's folder snapshots/.")
+  @Argument(help: "Snapshot file, from snapshot save or a node's snapshots/ directory.")
   var file: String
-  @Option(help: "The directory to make.")
+  @Option(help: "Directory to create.")
   var data: String
   @Option(
     help: ArgumentHelp(
-      "All members, with their addresses for peers and for clients.",
+      "All members, as ID=PEER_ADDRESS/CLIENT_ADDRESS.",
       valueName: "id=host:port/host:port,…"))
   var members: String
-  @Option(help: ArgumentHelp("Make the directory of this node only.", valueName: "id"))
-  var node: UInt64?
+  @Option(help: ArgumentHelp("Create only this node's data directory.", valueName: "id"))
+  var node: NodeText?
   @Option(
     help: ArgumentHelp(
-      "With --node: as the first of these commands printed it; good for a day.", valueName: "id"))
+      "With --node: the ID printed by the first restore. Valid for one day.", valueName: "id"))
   var restoreId: String?
-  @Option(help: "The epoch to begin; default: the one after the snapshot's.")
+  @Option(help: "Epoch of the restored cluster. Default: the snapshot's epoch plus one.")
   var epoch: UInt64?
-  @Flag(help: "Begin a cluster of its own, beside the old one.")
+  @Flag(help: "Create a separate cluster that can run alongside the original.")
   var newCluster = false
   @Option(
     help: ArgumentHelp(
-      "Without --node: the virtual address, in loopback mode; none, the default, for none.",
+      "Without --node: virtual IP (VIP) in loopback mode, or none. Default: none.",
       valueName: "host:port"))
   var vip: String?
 
@@ -63,7 +69,7 @@ struct SnapshotRestore: ParsableCommand {
       source.descriptor, list, id, as: newCluster ? .new : .later(epoch: epoch))
     let restoration = try Restoration(source, plan, id)
     var printer = Printer()
-    if let node {
+    if let node = node?.number {
       try restoration.make(data, node: node)
       try printer.line("made \(data): node \(node) of cluster \(plan.descriptor.cluster)")
       let others = list.members.map(\.id).filter { $0 != node }

@@ -5,24 +5,31 @@ internal import KeyValueClient
 
 struct SnapshotSave: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "save", abstract: "Has the leader write a snapshot now, and downloads it.",
+    commandName: "save", abstract: "Take a snapshot and download it.",
     discussion: """
-      Every node cuts its state at the same entry. The download is verified as by snapshot \
-      verify, which takes as much memory as a node; until then it is FILE.partial. A pipe or a \
-      device gets the snapshot once it is verified, from a temporary file in $TMPDIR. Should the \
-      leader fail meanwhile, the download goes on at another node. Without FILE the snapshot \
-      stays where it is, under snapshots/ of the nodes' data directories.
+      Every node takes the snapshot at the same log index, so the download continues from another \
+      node if the leader fails. Without FILE, the snapshot is only kept in snapshots/ in each \
+      node's data directory.
+
+      The download is named FILE.partial until it passes the checks of snapshot verify, which need \
+      as much memory as a node. Output to a pipe or device is first verified in a temporary file \
+      in $TMPDIR.
+
+      Examples:
+        kvctl snapshot save backup.snap
+        kvctl snapshot save - | gzip > backup.snap.gz
       """)
 
-  @Argument(help: "Where to save it; - is standard output. An existing file is replaced.")
+  @Argument(help: "Output file, or - for standard output. An existing file is replaced.")
   var file: String?
   @Option(
-    help: ArgumentHelp("Where to connect, as for the other commands.", valueName: "host:port,…"))
+    help: ArgumentHelp(
+      "Comma-separated client endpoints. Default: as for kvctl get.", valueName: "host:port,…"))
   var endpoints: String?
   @OptionGroup var access: AccessOptions
   @Option(
     help: ArgumentHelp(
-      "Give up when it is not written, or nothing of it comes, for so long.", valueName: "time"))
+      "Timeout for taking the snapshot, and for a stalled download.", valueName: "time"))
   var timeout = TimeText(.seconds(600))
   @OptionGroup var output: OutputOptions
 

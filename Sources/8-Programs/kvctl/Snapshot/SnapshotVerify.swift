@@ -9,13 +9,16 @@ internal import WriteAheadLog
 
 struct SnapshotVerify: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "verify", abstract: "Checks every byte of a snapshot file, and the state in it.",
+    commandName: "verify", abstract: "Verify a snapshot's checksums and state hash.",
     discussion: """
-      The state is loaded as a node would load it, and its hash computed anew. Exit status 1 when \
-      the file is damaged, 2 when it cannot be read or is no snapshot.
+      Loads the state as a node would and recomputes its hash. Exits with 1 if the file is \
+      corrupt, and with 2 if it is unreadable or not a snapshot.
+
+      Examples:
+        kvctl snapshot verify backup.snap
       """)
 
-  @Argument(help: "A file of snapshot save, or of a node's folder snapshots/.")
+  @Argument(help: "Snapshot file, from snapshot save or a node's snapshots/ directory.")
   var file: String
   @OptionGroup var output: OutputOptions
 
