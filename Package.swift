@@ -313,7 +313,7 @@ let package = Package(
     // 8 Programs
     module(
       "kvnode", on: .programs,
-      uses: vocabulary + ["HTTPAPI", "LineOutput", "NodeConfig", "QuoinServer"],
+      uses: vocabulary + ["HTTPAPI", "JSONText", "LineOutput", "NodeConfig", "QuoinServer"],
       outside: nio + log + daemon + ["CProcess", "CHeap"], program: true),
     module(
       "kvctl", on: .programs,
@@ -459,7 +459,7 @@ let package = Package(
       "ConformanceTests", of: ["Certificates", "EtcdAPI", "HTTPAPI", "JSONText", "QuoinServer"],
       outside: http2 + tls + concurrency + log
         + [.product(name: "NIOHTTP1", package: "swift-nio")]),
-    tests("kvnodeTests", of: ["kvnode"]),
+    tests("kvnodeTests", of: ["kvnode", "QuoinServer"], outside: log),
     tests(
       "EndToEndTests",
       of: vocabulary + [

@@ -114,6 +114,7 @@ struct ConfigurationTests {
       (["--vip-address", "10.0.0.1:7379"], "an address of the loopback range"),
       (["--vip-mode", "cloud"], "loopback, interface, command or none"),
       (["--profile", "warp"], "lan, lan-fast or wan"), (["--log-level", "loud"], "log.level"),
+      (["--log-format", "xml"], "text or json"),
       (["--reads-lease", "maybe"], "reads.lease: \"maybe\" is not usable; expected on or off"),
     ])
   func unusable(_ flags: [String], _ says: String) {

@@ -30,6 +30,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case backupKeep = "backup.keep"
   case backupCommand = "backup.command"
   case logLevel = "log.level"
+  case logFormat = "log.format"
   case auditFile = "audit.file"
 
   package var flag: String { "--" + rawValue.map { $0 == "." ? "-" : String($0) }.joined() }

@@ -60,12 +60,13 @@ enum KVNode {
   }
 
   private static func run(_ configuration: NodeConfiguration) async throws {
-    LoggingSystem.bootstrap { StreamLogHandler(label: $0, stream: lines) }
+    let format = configuration.logFormat
+    LoggingSystem.bootstrap { NodeLogHandler(label: $0, format: format, stream: lines) }
     let services = ServiceGroup(
       services: [ServerService(configuration: configuration)],
       gracefulShutdownSignals: [.sigterm, .sigint],
       logger: Logger(label: "kvnode") { label in
-        var quiet = StreamLogHandler(label: label, stream: lines)
+        var quiet = NodeLogHandler(label: label, format: format, stream: lines)
         quiet.logLevel = .error
         return quiet
       })

@@ -26,6 +26,8 @@ package struct NodeConfiguration: Sendable {
   let memory: MemoryLimit?
   let backups: BackupSettings?
   let logLevel: Logger.Level
+  /// For kvnode; a program that embeds a node has its own log handler.
+  package let logFormat: LogFormat
   /// Where it is noted who changed what; nil: nowhere.
   let auditFile: String?
   /// Adds metrics that only the owner of the process can provide, such as those of its heap.
@@ -72,6 +74,11 @@ package struct NodeConfiguration: Sendable {
         .logLevel, level, "one of \(Logger.Level.allCases.map(\.rawValue).joined(separator: ", "))")
     }
     logLevel = known
+    let format = values[.logFormat] ?? "text"
+    guard let logFormat = LogFormat(rawValue: format) else {
+      throw .unusable(.logFormat, format, "text or json")
+    }
+    self.logFormat = logFormat
     auditFile = values[.auditFile]
     if let auditFile, !auditFile.hasPrefix("/") {
       throw .unusable(.auditFile, auditFile, "a path from the root, as /var/log/quoin/audit.log")
