@@ -23,3 +23,23 @@ package enum PeerFault: Error, Equatable, Sendable {
   /// An envelope that names other ends than the connection has.
   case misdirected(from: NodeID, to: NodeID)
 }
+
+extension PeerFault {
+  /// For the log.
+  package var cause: String {
+    switch self {
+    case .damagedHeader:
+      "invalid frame header; the sender uses TLS while this node does not, is a client that was "
+        + "given the peer port, or the network corrupts data"
+    case .unknownVersion, .unknownKind, .reservedBits:
+      "unsupported frame; check that the nodes run compatible versions"
+    case .oversized(let length, let limit):
+      "a frame of \(length) bytes exceeds the limit of \(limit)"
+    case .damagedBody: "checksum mismatch; check the network"
+    case .malformed(let kind, let fault): "malformed \(kind) frame: \(fault)"
+    case .unexpected(let kind): "unexpected \(kind) frame"
+    case .misdirected(let from, let to):
+      "it carries a message from node \(from.number) to node \(to.number); check the peer addresses"
+    }
+  }
+}

@@ -19,7 +19,23 @@ extension FileFault: CustomStringConvertible {
     case .notFound(let path): "\(path): no such file"
     case .exists(let path): "\(path): the file exists"
     case .noSpace(let path): "\(path): no space left on the disk"
-    case .io(let path, let operation, let code): "\(path): \(operation) failed, error \(code)"
+    case .io(let path, let operation, let code):
+      "\(path): \(operation) failed: \(Self.cause(of: code))"
+    }
+  }
+
+  /// This layer has no C library. Linux uses these numbers on every architecture.
+  private static func cause(of code: Int32) -> String {
+    switch code {
+    case 1, 13: "permission denied; run as the owner of the data directory, or as root"
+    case 5: "input/output error; check the disk"
+    case 12: "out of memory"
+    case 20: "not a directory"
+    case 21: "is a directory"
+    case 23, 24: "too many open files; raise the limit"
+    case 27: "file too large"
+    case 30: "read-only file system"
+    case _: "error \(code)"
     }
   }
 }

@@ -320,8 +320,8 @@ extension PeerHub {
   }
 
   func incoming(_ handler: IncomingHandler, faulted fault: PeerFault, as key: LinkKey?) {
-    let peer = key.map { "node \($0.peer.number)" } ?? "a stranger"
-    logger.error("ended a connection of \(peer), which sent bytes that make no sense: \(fault)")
+    let peer = key.map { "node \($0.peer.number)" } ?? "an unidentified host"
+    logger.error("closed a peer connection from \(peer): \(fault.cause)")
   }
 
   func deliver(_ frame: PeerFrame, from peer: NodeID, of cluster: ClusterID?) {

@@ -21,7 +21,8 @@ package struct MemberList: Equatable {
       let addresses =
         sides.count == 2
         ? sides[1].split(separator: "/", omittingEmptySubsequences: false) : []
-      guard sides.count == 2, addresses.count == 2, let id = UInt64(sides[0]), id > 0,
+      guard sides.count == 2, addresses.count == 2, let id = UInt64(sides[0].trimmingPrefix("n")),
+        id > 0,
         let peer = Endpoint(addresses[0]), let client = Endpoint(addresses[1])
       else {
         throw CommandFailure(
