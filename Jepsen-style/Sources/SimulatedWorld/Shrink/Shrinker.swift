@@ -26,6 +26,7 @@ public struct Shrinker {
 
   private let limit: Int
   private let run: (Simulation) -> Outcome
+  private let original: Tally
   private var omitted: [Int] = []
 
   /// - Parameters:
@@ -39,6 +40,7 @@ public struct Shrinker {
     self.limit = limit
     self.run = run
     outcome = run(simulation)
+    original = outcome.tally
     if outcome.promise == nil { return nil }
   }
 
@@ -69,7 +71,10 @@ public struct Shrinker {
     guard attempts < limit, candidate != simulation else { return false }
     attempts += 1
     let found = run(candidate)
-    guard found.promise == outcome.promise else { return false }
+    // A reduction changes the timing, so the run may fail later than the original did.
+    let isLarger =
+      found.tally.events > original.events || found.tally.faultsInjected > original.faultsInjected
+    guard found.promise == outcome.promise, original.events == 0 || !isLarger else { return false }
     (simulation, outcome) = (candidate, found)
     return true
   }
