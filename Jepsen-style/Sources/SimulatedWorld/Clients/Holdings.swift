@@ -39,6 +39,10 @@ struct LeasePromises {
     try check(lease)
   }
 
+  /// A retried grant can create a lease again whose first grant was applied and has expired. That
+  /// expiry says nothing about the new lease.
+  mutating func exists(_ lease: UInt64) { ends[lease] = nil }
+
   mutating func ended(_ lease: UInt64, at now: Instant) throws(Violation) {
     ends[lease] = now
     try check(lease)

@@ -180,6 +180,7 @@ extension World {
   ) throws(Violation) {
     switch (command.operation, result.outcome) {
     case (.lease(.grant), .lease(let view)):
+      if oracle.book.store.leases[view.id.number] != nil { leases.exists(view.id.number) }
       try leases.promised(view.id.number, view.timeToLive, since: sent)
     case (.lease(.renew(let some)), .renewed(let times)):
       for (lease, time) in zip(some, times) where time > 0 {
