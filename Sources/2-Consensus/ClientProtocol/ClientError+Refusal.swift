@@ -54,11 +54,12 @@ extension ClientError {
         (.unauthenticated, "the user was removed or the password changed; log in again")
       case .forbidden(let right): (.permissionDenied, right.lack)
       case .rights(let fault): fault.words
+      // The clients of 0.2.0 retry without their key only if the message names that header.
       case .malformed:
         (
           .badRequest,
-          "this request needs a higher cluster level; run `kvctl cluster upgrade` once every node "
-            + "runs the new version"
+          "this request, or its Idempotency-Key, needs a higher cluster level; run "
+            + "`kvctl cluster upgrade` once every node runs the new version"
         )
       }
     self.init(
