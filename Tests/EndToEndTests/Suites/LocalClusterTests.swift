@@ -70,11 +70,13 @@ extension EndToEnd {
           let result = try await run(words + login)
           #expect(result.code == 0, "\(words): \(result.errors)")
         }
-        #expect(try await run(["user", "add", "eve", "--password", "pw"] + login).code == 0)
+        // With the password of root.
+        let file = ["--password-file", cluster.data + "/root-password"]
+        #expect(try await run(["user", "add", "eve"] + file + login).code == 0)
         for (words, cause) in [
           (commands[3], "may not write"), (["compact", "--keep", "1"], "role root"),
         ] {
-          let denied = try await run(words + cluster.connection + ["--user", "eve:pw"])
+          let denied = try await run(words + cluster.connection + ["--user", "eve:\(password)"])
           #expect(denied.code != 0 && denied.errors.contains(cause), "\(words): \(denied.errors)")
         }
         #expect(try await run(["cluster", "down", "--data", cluster.data]).code == 0)
