@@ -59,6 +59,21 @@ struct WatchServiceTests {
     #expect(waiting.keys == ["a1", "a2"] && late.keys.last == "a2")
   }
 
+  @Test("a watch without a start revision begins although history was compacted while it waited")
+  func compactedBeforeBegin() {
+    let context = cluster.context(at: cluster.follower)
+    cluster.trio.isolate(cluster.follower)
+    for _ in 0..<3 { cluster.apply(.put("a1")) }
+    cluster.apply(.compact(cluster.store.revision))
+    context.minIndex = cluster.store.appliedIndex
+    let consumer = Consumer("a", .init(waitsForLeader: true), in: context).pull()
+    cluster.pass(.milliseconds(50))
+    cluster.trio.heal()
+    cluster.pass(.seconds(1))
+    cluster.apply(.put("a2"))
+    #expect(consumer.error == nil && consumer.keys == ["a2"])
+  }
+
   @Test("a removed node ends the watches that wait for a leader, and accepts no others")
   func removedNode() {
     let context = cluster.context(at: cluster.follower)

@@ -117,10 +117,15 @@ struct Watches: Sendable {
     let (start, newest) = (watch.position.revision, node.store.revision)
     switch watch.purpose {
     case .events:
-      guard start.next >= node.store.oldestChange else {
+      guard start.next < node.store.oldestChange else {
+        return send(.watching(from: start), to: tag, &node)
+      }
+      guard watch.query.from == nil else {
         return end(tag, ClientError(.compacted(oldest: node.store.oldestChange)), &node)
       }
-      send(.watching(from: start), to: tag, &node)
+      // It asked for no revision, and waited while this node caught up past a compaction.
+      table.update(tag) { $0.position = WatchPosition(newest) }
+      send(.watching(from: newest), to: tag, &node)
     case .value(let query):
       guard start < newest else { return }
       // A key has the revision of its last put. Only for a missing one, or a range, is history
