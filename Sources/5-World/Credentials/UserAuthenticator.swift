@@ -146,8 +146,8 @@ package final class UserAuthenticator: Authenticator {
     }
     waiters[digest, default: []].append(Waiter(isWanted: isWanted, completion: completion))
     guard waiters[digest]?.count == 1 else { return }
-    queue.run(isWanted: { self.waiters[digest]?.contains { $0.isWanted() } ?? false }) {
-      [strength] () -> SecretKey? in
+    let isAnyWanted = { self.waiters[digest]?.contains { $0.isWanted() } ?? false }
+    queue.run(isWanted: isAnyWanted) { [strength] () -> SecretKey? in
       if let record = entry?.password { return record.key(of: password) }
       // As slow as for a user who exists, so that nobody can tell the difference.
       _ = SecretKey(password, salt: [0], cost: strength.cost, passes: strength.passes)

@@ -88,9 +88,10 @@ extension World {
       if let error, error.code == .internalError { fail("a\(index) gets \(error.message)") }
       schedule(.applicationWakes(index, attempt: attempt), in: .milliseconds(clientDice.below(300)))
     }
+    let isWanted = { !context.isEnded }
     context.services.authenticate(
       caller?.name.map { .certificate($0) }, as: .user, action: "request",
-      isWanted: { !context.isEnded }
+      isWanted: isWanted
     ) { [unowned self] result in
       guard case .failure(let error) = result else {
         return run(request, of: index, attempt, since: begun, in: context, finish)

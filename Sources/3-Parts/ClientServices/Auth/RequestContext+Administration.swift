@@ -72,7 +72,8 @@ extension RequestContext {
       return completion(.failure(error))
     }
     guard let authenticator = services.authenticator else { return completion(.failure(.noUsers)) }
-    authenticator.hash(password, isWanted: { !self.isEnded }) { result in
+    let isWanted = { !self.isEnded }
+    authenticator.hash(password, isWanted: isWanted) { result in
       guard !self.isEnded else { return }
       switch result {
       case .success(let record): self.write(.rights(changes(record)), options, completion)

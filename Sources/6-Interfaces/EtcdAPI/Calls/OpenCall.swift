@@ -21,8 +21,9 @@ final class OpenCall: CallOutput {
   ) {
     self.method = method
     self.output = output
+    let isWanted = { self.output != nil }
     server.services.authenticate(
-      credential, as: method.access, action: method.path, isWanted: { self.output != nil }
+      credential, as: method.access, action: method.path, isWanted: isWanted
     ) { result in
       guard self.output != nil else { return }
       switch result {

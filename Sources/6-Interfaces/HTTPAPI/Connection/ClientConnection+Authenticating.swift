@@ -8,9 +8,10 @@ extension ClientConnection {
     request.credential = request.fields.credential ?? certificate
     isAuthenticating = true
     var isAsynchronous = false
+    let isWanted = { self.context != nil }
     server.services.authenticate(
       request.credential, as: request.route.access, action: request.route.name,
-      isWanted: { self.context != nil }
+      isWanted: isWanted
     ) { result in
       self.isAuthenticating = false
       // The client may have gone, or the request may have been rejected for another reason.
