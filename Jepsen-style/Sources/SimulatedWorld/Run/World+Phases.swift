@@ -79,7 +79,7 @@ extension World {
     _ attempt: ([SimulatedNode], Instant) throws(Violation) -> Bool
   ) throws(Violation) {
     if try succeeds(among: quorum, attempt) { return }
-    if isOutvoted(quorum) {
+    if isOutvoted(quorum) || hasLostMembership(quorum) {
       tally.reinforced += 1
       quorum = try reinforce()
       if try succeeds(among: quorum, attempt) { return }
@@ -120,6 +120,15 @@ extension World {
       return false
     }
     return !possibleMemberships().allSatisfy { isQuorum(quorum, of: $0) }
+  }
+
+  // A node that was stopping when the quorum was drawn finds corruption only at its restart.
+  // Without the entry that names the members it cannot vote: see `canElect`.
+  private func hasLostMembership(_ quorum: [SimulatedNode]) -> Bool {
+    !canElect(quorum)
+      && quorum.compactMap(\.process).contains {
+        $0.view.isFaulty && $0.replica.state.core.membership == nil
+      }
   }
 
   // Whoever is no member, or no longer, need not follow.
