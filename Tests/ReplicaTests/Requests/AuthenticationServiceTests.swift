@@ -73,6 +73,20 @@ struct AuthenticationServiceTests {
     #expect(error?.code == .noQuorum && error?.retryable == true && audited.isEmpty)
   }
 
+  @Test("a credential that a leaderless node has ignored leads to a retry, not to a denial")
+  func ignoredCredential() throws {
+    cluster.apply(.rights([.disable]))
+    cluster.trio.isolate(cluster.follower)
+    cluster.apply(.rights([.enable]))
+    cluster.pass(.seconds(2))
+    try #require(authenticate("ann:right").value == .some(nil))
+    cluster.trio.heal()
+    let services = cluster[cluster.follower].services
+    let context = RequestContext(services, caller: nil, timeout: .seconds(5))
+    let put = cluster.run(context, for: .seconds(2)) { $0.write(.put("a"), WriteOptions(), $1) }
+    #expect(put.error?.code == .starting && put.error?.retryable == true && audited.isEmpty)
+  }
+
   @Test("denials are audited, with the user's name only if there is such a user")
   func denials() {
     #expect(authenticate("ann:wrong").error?.code == .unauthenticated)

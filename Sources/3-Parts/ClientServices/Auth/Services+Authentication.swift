@@ -21,7 +21,10 @@ extension Services {
   ) {
     guard role != .anonymous else { return completion(.success(nil)) }
     checkRequirement(expected: credential?.isExplicit == true) { isRequired in
-      guard isRequired else { return completion(.success(nil)) }
+      guard isRequired else {
+        if credential != nil { self.hasIgnoredCredential = true }
+        return completion(.success(nil))
+      }
       guard let credential, let authenticator = self.authenticator else {
         self.recordDenial(ClientError(.notSignedIn), of: action(), to: nil)
         return completion(.failure(ClientError(.notSignedIn)))
@@ -50,6 +53,14 @@ extension Services {
       return completion(requiresAuthentication)
     }
     synchronize { _ in completion(self.requiresAuthentication) }
+  }
+
+  /// Whether `response` demands a credential that this node may have ignored. A node that is being
+  /// refilled, or has no leader to ask, does not know yet that authentication is enabled.
+  func isPremature(_ response: ClientReply.Body, for caller: Caller?) -> Bool {
+    guard caller == nil, hasIgnoredCredential else { return false }
+    if case .written(let result) = response { return result.outcome == .refused(.notSignedIn) }
+    return response == .failed(ClientError(.notSignedIn))
   }
 
   /// Rejects a credential only on the cluster's current users. If this node cannot get those, the

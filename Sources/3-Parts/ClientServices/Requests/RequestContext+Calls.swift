@@ -61,10 +61,11 @@ extension ClientError {
     .timeout, "the request timed out; retry it, or allow more time", outcome: .notApplied,
     retryable: true)
 
-  /// Whether the cluster is between two leaders, or this node has lost contact with it.
+  /// Whether the cluster is between two leaders, or this node has lost contact with it: the same
+  /// call may succeed here later.
   var isOutage: Bool {
     [.notLeader, .noQuorum, .timeout, .connectionLost, .starting, .stopping, .transferring]
-      .contains(code) && self != .notMember
+      .contains(code) && self != .notMember && self != .noUsers
   }
 
   var isDenial: Bool { code == .unauthenticated || code == .permissionDenied }

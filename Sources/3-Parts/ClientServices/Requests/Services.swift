@@ -18,6 +18,8 @@ package final class Services {
   package internal(set) var openContexts = 0
   /// Calls of those contexts that the node has not responded to.
   package internal(set) var pendingCalls = 0
+  /// Whether a credential has been ignored, because authentication seemed to be disabled.
+  var hasIgnoredCredential = false
   var sessionRenewals = SessionRenewals()
 
   package init(port: any CallPort, environment: any ServiceEnvironment) {
@@ -33,12 +35,17 @@ package final class Services {
   ) {
     let call = ClientCall(
       request, minIndex: minIndex, timeoutMilliseconds: timeout.callTimeout, caller: caller)
-    guard let audit else { return port.submit(call, from: receiver, tag: tag) }
-    let audited = ReplyHandler { reply in
-      if let event = AuditEvent(call, reply.body) { audit.record(event) }
+    guard audit != nil || caller == nil && hasIgnoredCredential else {
+      return port.submit(call, from: receiver, tag: tag)
+    }
+    let inspector = ReplyHandler { [self] reply in
+      guard !isPremature(reply.body, for: caller) else {
+        return receiver.deliver(ClientReply(stamp: reply.stamp, body: .failed(.noUsers)), tag: tag)
+      }
+      if let audit, let event = AuditEvent(call, reply.body) { audit.record(event) }
       receiver.deliver(reply, tag: tag)
     }
-    port.submit(call, from: audited, tag: 0)
+    port.submit(call, from: inspector, tag: 0)
   }
 
   /// Calls `completion` once this node has applied all that was committed before this call.

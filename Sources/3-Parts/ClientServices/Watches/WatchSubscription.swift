@@ -126,6 +126,9 @@ package final class WatchSubscription: Subscriber {
   }
 
   private func finish(_ error: ClientError?) {
+    if let error, context.services.isPremature(.failed(error), for: call.caller) {
+      return finish(.noUsers)
+    }
     if let error, let audit = context.services.audit, let event = AuditEvent(call, .failed(error)) {
       audit.record(event)
     }
