@@ -63,6 +63,14 @@ struct ProxyLaneTests {
     #expect(lane.effects.throttled == 2)
   }
 
+  @Test("the backlog of a narrow line leaves when the fault ends")
+  mutating func bandwidthEnds() {
+    let narrow = LinkTrouble.making { $0.bytesPerSecond = 1 }
+    lane.take(Frames.raft(1) + Frames.raft(2), narrow, at: 0)
+    #expect(lane.release(narrow, at: millisecond).bytes.isEmpty && lane.deadline(.none) == 0)
+    #expect(lane.release(.none, at: millisecond).bytes == Frames.raft(1) + Frames.raft(2))
+  }
+
   @Test("a lost frame comes as late as TCP would send it again, or breaks the connection")
   mutating func loss() {
     let lossy = LinkTrouble.making { $0.loss = 1000 }

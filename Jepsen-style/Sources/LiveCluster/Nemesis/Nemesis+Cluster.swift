@@ -63,7 +63,8 @@ extension Nemesis {
   private func add(_ node: NodeID) async {
     let door = nodes.client(at: [nodes.endpoint(node)], deadline: .seconds(1))
     defer { door.close() }
-    guard let answer = try? await door.node(), answer.cluster == nil else { return }
+    // Not only an empty disk: the leader drops a joining node that another fault keeps from it.
+    guard let answer = try? await door.node() else { return }
     let (peer, address) = nodes.addresses(node)
     _ = try? await client.addMember(answer, peerAddress: peer, clientAddress: address)
   }

@@ -29,6 +29,8 @@ struct ProxyLane {
   /// Ascending by release; those of one time in the order of their coming.
   private var queue: [Waiting] = []
   private var lastRelease: UInt64 = 0
+  /// Whether the times in `queue` were computed for a limited bandwidth.
+  private var isThrottled = false
   private var dice: Dice
   /// Frames cannot be told apart then, so what arrives together counts as one.
   private let isEncrypted: Bool
@@ -63,6 +65,7 @@ struct ProxyLane {
       let duration = UInt64(piece.bytes.count) * 1_000_000_000 / max(rate, 1)
       release = max(release, lastRelease) + duration
       effects.throttled += 1
+      isThrottled = true
     }
     let isRaft = piece.kind == FrameCutter.raftKind
     if dice.chance(trouble.loss, in: 1000) {
@@ -94,12 +97,20 @@ struct ProxyLane {
   }
 
   /// When something may leave next; nil while nothing waits, or while nothing can.
-  func deadline(_ trouble: LinkTrouble) -> UInt64? { trouble.isCut ? nil : queue.first?.release }
+  func deadline(_ trouble: LinkTrouble) -> UInt64? {
+    guard !trouble.isCut, let first = queue.first else { return nil }
+    return isThrottled && trouble.bytesPerSecond == nil ? 0 : first.release
+  }
 
   /// What leaves at `now`.
   mutating func release(_ trouble: LinkTrouble, at now: UInt64) -> Release {
     var release = Release()
     guard !trouble.isCut else { return release }
+    // A megabyte of backlog would keep the link down for many seconds after the fault has ended.
+    if isThrottled, trouble.bytesPerSecond == nil {
+      queue = queue.map { Waiting(release: min($0.release, now), content: $0.content) }
+      (lastRelease, isThrottled) = (min(lastRelease, now), false)
+    }
     let due = queue.prefix { $0.release <= now }
     guard !due.isEmpty else { return release }
     queue.removeFirst(due.count)
