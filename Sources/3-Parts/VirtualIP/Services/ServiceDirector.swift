@@ -18,7 +18,7 @@ package struct ServiceDirector: Hashable, Sendable {
     let isRecalled: Bool
     /// Who is to get it.
     let next: NodeID?
-    let until: Instant
+    var until: Instant
   }
 
   private var heard = SortedMap<UInt64, Heard>()
@@ -86,6 +86,14 @@ package struct ServiceDirector: Hashable, Sendable {
 
   /// Whether `decide` could come to another result than before, with the same table.
   package func isDue(at now: Instant) -> Bool { hasNews || now >= nextDeadline }
+
+  /// Its proposals are in the log, and wait to be applied. Repeating them would only lengthen the
+  /// backlog, until a slow cluster commits nothing else.
+  package mutating func postponeRepeats(at now: Instant) {
+    for (address, last) in asked where last.until <= now && now < last.until + times.patience {
+      asked[address]?.until = now + times.patience
+    }
+  }
 
   /// What the log should say now.
   package mutating func decide(

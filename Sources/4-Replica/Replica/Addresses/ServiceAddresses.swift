@@ -15,6 +15,8 @@ struct ServiceAddresses: Sendable {
   /// The hash of the table that both know.
   private var knownTable: UInt64?
   private var knownLeader: NodeID?
+  /// The director's proposals are in the log up to this index, unless they were rejected.
+  private var proposedThrough = LogIndex.zero
   /// Whether there is any address, or something is left of one.
   private var isInUse = false
   /// Whether this node is to lead nothing and hold nothing.
@@ -98,10 +100,15 @@ struct ServiceAddresses: Sendable {
     guard node.core.isLeader, !node.isStopping else { return director.follow() }
     director.lead(node.core.term, at: node.now)
     guard node.isEstablishedLeader, tableHasChanged || director.isDue(at: node.now) else { return }
+    if node.store.appliedIndex < min(proposedThrough, node.core.log.last.index) {
+      director.postponeRepeats(at: node.now)
+    }
     let table = node.store.services
     let operations = director.decide(
       table.entries.values, drained: table.drained, leader: node.settings.id, at: node.now)
+    guard !operations.isEmpty else { return }
     for operation in operations { node.propose(.service(operation)) }
+    proposedThrough = LogIndex(node.core.log.last.index.number + UInt64(node.queue.proposals.count))
   }
 
   /// The leader's response, once a quorum has confirmed that it leads.
