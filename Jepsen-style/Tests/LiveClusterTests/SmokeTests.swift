@@ -18,6 +18,19 @@ struct SmokeTests {
     try await run(["--network", "netns", "--nemesis", "kill,partition"])
   }
 
+  @Test(
+    "one command makes several runs in namespaces",
+    .enabled(if: NamespaceNetwork.obstacle == nil, "needs root, ip and nft"))
+  func namespacesTwice() async throws {
+    try await LiveFolder.with { folder in
+      let log = try await folder.live([
+        "--network", "netns", "--nemesis", "kill", "--workload", "register,counter", "--seconds",
+        "8",
+      ])
+      #expect(log.contains("2 of 2 runs passed"), "\(log)")
+    }
+  }
+
   // libfaketime and jemalloc once waited for each other before kvnode's first line.
   @Test(
     "with bent clocks: the same",

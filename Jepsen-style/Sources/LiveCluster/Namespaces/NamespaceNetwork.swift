@@ -89,7 +89,15 @@ package final class NamespaceNetwork: LiveNetwork {
 
   package func wrapper(_ node: NodeID) -> [String] { Self.enter(node) }
 
-  package func close() {}
+  /// The next run of the same process uses the same names.
+  package func close() {
+    for node in nodes {
+      // The kernel removes the interfaces of a deleted namespace only later.
+      _ = try? Command.run(["ip", "link", "delete", "qlive-p\(node.number)"])
+      _ = try? Command.run(["ip", "netns", "delete", Self.name(node)])
+    }
+    _ = try? Command.run(["ip", "link", "delete", "qlive-br"])
+  }
 
   private static func name(_ node: NodeID) -> String { "qlive-\(node.number)" }
   private static func host(_ node: NodeID) -> String { "198.18.0.\(node.number)" }
