@@ -153,6 +153,9 @@ struct UserAuthenticatorTests {
     try await house.change(.addUser("an", password: try await house.record("other")))
     _ = try await house.logIn("ann", "secret")
     await #expect(throws: ClientError.self) { try await house.logIn("an", "nsecret") }
+    // an:nsecret
+    let shifted = Credential.basic(Array("YW46bnNlY3JldA==".utf8)[...])
+    await #expect(throws: ClientError.self) { try await house.identify(shifted) }
     await #expect(throws: ClientError.self) { try await house.logIn("ann", "other") }
   }
 

@@ -44,6 +44,24 @@ struct GRPCTests {
     #expect(try wire.ask("/etcdserverpb.KV/Range", key("a")).grpcStatus == "0")
   }
 
+  @Test("of the open streams, those that want a leader end when it is lost")
+  func leaderLost() throws {
+    let wire = try Wire()
+    let streams = [[("hasleader", "true")], []].map { headers in
+      let id = wire.begin("/etcdserverpb.Watch/Watch", headers)
+      var writer = FieldWriter()
+      writer.write(1) { $0.write(1, "k") }
+      wire.send(writer.bytes, on: id, isLast: false)
+      return id
+    }
+    try #require(try wire.hear().count == 2)
+    wire.port.leader = nil
+    wire.pass(seconds: 4)
+    let answers = try wire.hear()
+    #expect(answers[streams[0]]?.text == "etcdserver: no leader")
+    #expect(answers[streams[1]] == nil)
+  }
+
   @Test("hundreds of watches live on one connection, each with its own events")
   func manyWatches() throws {
     let wire = try Wire()

@@ -28,6 +28,8 @@ final class Wire {
     try carry()
   }
 
+  func pass(seconds: Int64) { loop.advanceTime(by: .seconds(seconds)) }
+
   /// Passes on what both have to say, until neither has anything.
   private func carry() throws {
     var isQuiet = false

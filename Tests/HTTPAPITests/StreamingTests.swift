@@ -57,6 +57,7 @@ struct StreamingTests {
     let begun = try text(talk)
     #expect(begun.hasPrefix("HTTP/1.1 200 OK\r\n") && begun.hasSuffix("\r\n\r\n4\r\none\n\r\n"))
     #expect(begun.contains("Transfer-Encoding: chunked") && !begun.contains("Content-Length"))
+    #expect(begun.contains("\r\nX-Accel-Buffering: no\r\n"))
     source.more("and two\n")
     #expect(try text(talk) == "8\r\nand two\n\r\n")
     source.give(.end([]))

@@ -14,9 +14,11 @@ public struct TestRun {
   /// - Parameter number: enables the mutant.
   public func hunt(_ mutant: Mutant, number: Int) throws(MutantError) -> Hunt {
     let test = mutant.test ?? ""
+    // A test that is skipped as too slow would pass.
     let status = try MutatedPackage.run(
       [
-        "\(MutatedPackage.variable)=\(number)", "timeout", "120", bundle, "--testing-library",
+        "QUOIN_SLOW_TESTS=1", "\(MutatedPackage.variable)=\(number)", "timeout", "120", bundle,
+        "--testing-library",
         "swift-testing", "--filter", Self.filter(test),
       ], log: bundle + ".log")
     guard status != Self.noTests else { throw .noTest(mutant: mutant.name, test: test) }
