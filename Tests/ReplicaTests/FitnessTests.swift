@@ -1,5 +1,6 @@
 import ClientProtocol
 import Determinism
+import KeyValueStore
 import RaftCore
 import RaftTypes
 import Replica
@@ -9,15 +10,19 @@ import VirtualIP
 
 @Suite("A leader that serves badly makes room for one that does not")
 struct FitnessTests {
-  @Test("pitfall 45: a disk that does not answer for an election timeout moves the leadership")
+  @Test("pitfall 45: a sync that is pending for two seconds moves the leadership")
   func stalledDisk() throws {
     var (trio, leader, _) = Trio.led()
     trio[leader].storage.isHeld = true
     _ = trio.send(leader, .put("a", "1"))
     trio.settle()
-    trio.pass(.milliseconds(250))
+    trio.pass(.milliseconds(1900))
     #expect(trio.leader == leader, "one slow sync is no reason yet")
-    trio.pass(.milliseconds(350))
+    #expect(trio[leader].replica.store.revision == Revision(2), "the followers commit meanwhile")
+    trio.pass(.milliseconds(450))
+    #expect(
+      trio[leader].events.contains(
+        .transfersLeadership(reason: "a disk sync has been pending for 2000 ms")))
     let next = try #require(trio.leader)
     #expect(next != leader && trio[next].replica.holdsAddress)
     #expect(!trio[leader].replica.holdsAddress)
@@ -30,7 +35,7 @@ struct FitnessTests {
       trio[leader].storage.isHeld = true
       _ = trio.send(leader, .put("a", "\(round)"))
       trio.settle()
-      trio.pass(.milliseconds(200))
+      trio.pass(.milliseconds(round.isMultiple(of: 2) ? 200 : 1200))
       trio[leader].storage.isHeld = false
       trio.settle()
       trio.pass(.milliseconds(5))

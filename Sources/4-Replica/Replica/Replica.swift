@@ -360,6 +360,10 @@ package struct Replica: Sendable {
     let needsNewTerm = address.isSpent(in: state.core.term) && state.core.isAtRest
     guard state.core.isFit ? needsNewTerm : state.core.hasFitSuccessor else { return }
     fitness.handsOver(at: state.now)
+    if !state.core.isFit {
+      let problem = fitness.problem(at: state.now, diskIsFull: state.diskIsFull)
+      state.effects.events.append(.transfersLeadership(reason: problem))
+    }
     state.queue.inputs.append(.transfer(to: state.core.isFit ? state.settings.id : nil))
     stepCore()
   }

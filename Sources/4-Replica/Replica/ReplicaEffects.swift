@@ -122,6 +122,8 @@ package enum ReplicaEvent: Hashable, Sendable {
   case quarantined(Quarantine)
   /// This node leads and does not get the virtual IP, for this reason. Told again while it lasts.
   case lacksAddress(reason: String)
+  /// This node is unfit to lead, and a follower is fit.
+  case transfersLeadership(reason: String)
 }
 
 /// Why a node must not go on.

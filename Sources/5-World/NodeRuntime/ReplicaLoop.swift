@@ -194,6 +194,7 @@ where Files: Sendable {
         log.notice("was removed from the cluster: takes no part any more, and may be stopped")
       }
       wasMember = isMember
+    case .transfersLeadership(let reason): log.warning("transferring leadership: \(reason)")
     case .lacksAddress(let reason):
       log.error(
         """

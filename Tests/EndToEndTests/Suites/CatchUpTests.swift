@@ -25,7 +25,7 @@ extension EndToEnd {
         #expect(
           cluster.log(of: sleeper).contains("continues from the leader's snapshot"),
           "it caught up by the log alone")
-        #expect(try await cluster.leader() == leader, "the transfer cost the leader its office")
+        #expect(try await cluster.leader() == leader, "\(cluster.log(of: leader))")
       }
     }
 
@@ -39,7 +39,7 @@ extension EndToEnd {
         try cluster.start(sleeper)
         try await cluster.converges()
         #expect(!cluster.log(of: sleeper).contains("continues from the leader's snapshot"))
-        #expect(try await cluster.leader() == leader, "the reading cost the leader its office")
+        #expect(try await cluster.leader() == leader, "\(cluster.log(of: leader))")
         let page = try RawConnection(cluster.endpoint(leader)).exchange(.metrics)?.text ?? ""
         let counts = page.split(separator: "\n").filter { $0.hasPrefix("quoin_recalled_entries") }
         let count = counts.last?.split(separator: " ").last.flatMap { Int($0) } ?? 0

@@ -19,12 +19,13 @@ struct Fitness: Sendable {
   /// No second attempt to hand over before: the first may have found nobody better.
   private(set) var restUntil = Instant(nanoseconds: 0)
   private var rest: TimeSpan
-  private let patience: TimeSpan
+  private let stallTimeout: TimeSpan
   private let leastRest: TimeSpan
 
-  /// A disk may take one election timeout for a sync, but a quarter of a second in any case.
+  /// A busy disk takes a second for a sync now and then. The followers commit without the leader's
+  /// disk meanwhile, so a transfer would only move the virtual IP for nothing.
   init(_ settings: Settings) {
-    patience = max(settings.electionLeast, .milliseconds(250))
+    stallTimeout = max(settings.electionLeast, .seconds(2))
     leastRest = settings.electionMost * 2
     rest = leastRest
   }
@@ -75,16 +76,26 @@ struct Fitness: Sendable {
   }
 
   func isStalled(at now: Instant) -> Bool {
-    waitsSince.map { now >= $0 + patience } ?? false
+    waitsSince.map { now >= $0 + stallTimeout } ?? false
   }
 
   func isFit(at now: Instant, diskIsFull: Bool) -> Bool {
     !diskIsFull && obstacle == nil && now >= outUntil && !isStalled(at: now)
   }
 
+  /// For the log, when an unfit leader transfers leadership.
+  func problem(at now: Instant, diskIsFull: Bool) -> String {
+    if diskIsFull { return "the disk is full" }
+    if isStalled(at: now) {
+      return "a disk sync has been pending for \(stallTimeout.milliseconds) ms"
+    }
+    return obstacle
+      ?? (now < outUntil ? "the virtual IP cannot be acquired" : "the node is drained")
+  }
+
   /// When the disk will have taken too long, unless it answers.
   func nextDeadline(after now: Instant) -> Instant {
-    guard let waitsSince, now < waitsSince + patience else { return .distantFuture }
-    return waitsSince + patience
+    guard let waitsSince, now < waitsSince + stallTimeout else { return .distantFuture }
+    return waitsSince + stallTimeout
   }
 }
