@@ -178,14 +178,14 @@ extension World {
   func notePromise(
     _ command: Command, _ result: CommandResult, since sent: Instant
   ) throws(Violation) {
+    func note(_ lease: LeaseID, _ timeToLive: UInt64) throws(Violation) {
+      if oracle.book.store.leases[lease.number] != nil { leases.exists(lease.number) }
+      try leases.promised(lease.number, timeToLive, since: sent)
+    }
     switch (command.operation, result.outcome) {
-    case (.lease(.grant), .lease(let view)):
-      if oracle.book.store.leases[view.id.number] != nil { leases.exists(view.id.number) }
-      try leases.promised(view.id.number, view.timeToLive, since: sent)
+    case (.lease(.grant), .lease(let view)): try note(view.id, view.timeToLive)
     case (.lease(.renew(let some)), .renewed(let times)):
-      for (lease, time) in zip(some, times) where time > 0 {
-        try leases.promised(lease.number, time, since: sent)
-      }
+      for (lease, time) in zip(some, times) where time > 0 { try note(lease, time) }
     case _: break
     }
   }
