@@ -32,15 +32,18 @@ def arguments():
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=10)
     parser.add_argument("--soak-seconds", type=int, default=600)
+    parser.add_argument("--kubernetes-seconds", type=int, default=600)
+    parser.add_argument("--kubernetes-objects", type=int, default=150_000)
     parser.add_argument("--rows", default="")
     parser.add_argument("--only", choices=plan.BOTH)
     parser.add_argument("--continue", dest="continued", action="store_true")
     parser.add_argument("--touch-memory", type=int, default=0, metavar="GIB")
     parser.add_argument("--page", type=pathlib.Path)
     parser.add_argument("--ports", type=int, default=24000)
-    parser.add_argument("--data", type=pathlib.Path, required=True)
+    parser.add_argument("--data", type=_place, required=True)
     parser.add_argument("--results", type=pathlib.Path, required=True)
-    parser.add_argument("--etcd", type=pathlib.Path, required=True)
+    parser.add_argument("--etcd", type=_place, required=True)
+    parser.add_argument("--generator", type=_place, required=True)
     parser.add_argument("--programs", type=_place, required=True)
     parser.add_argument("--commit", default="unknown")
     return parser.parse_args()
@@ -58,7 +61,7 @@ class Comparison:
         rounds = range(self._options.rounds)
         for number in rounds:
             for stage in self._taking_turns(stages):
-                if not stage.once:
+                if not stage.once and not (stage.single_round and number):
                     for system in self._turn(stage):
                         self._measure(stage, system, range(number, number + 1))
         for stage in stages:
@@ -86,9 +89,13 @@ class Comparison:
         if not wanted:
             return
         options = self._options
-        setting = Setting(options.seconds, options.soak_seconds, stage.keys, self._directory)
+        setting = Setting(
+            options.seconds, options.soak_seconds, stage.keys, options.generator,
+            options.kubernetes_seconds, options.kubernetes_objects,
+        )  # fmt: skip
         with self._cluster(stage, system) as cluster:
-            say(f"{stage.name}: {stage.nodes} nodes of {system}, loading {stage.keys:,} keys")
+            loading = f", loading {stage.keys:,} keys" if stage.keys else ""
+            say(f"{stage.name}: {stage.nodes} nodes of {system}{loading}")
             load(cluster, stage.keys)
             machine.settle()
             for number in rounds:
@@ -111,12 +118,14 @@ class Comparison:
         """A running cluster, the only one while it runs; gone afterwards."""
         options = self._options
         if system == plan.ETCD:
-            cluster = Etcd(self._directory, stage.nodes, options.ports + 100, options.etcd)
+            cluster = Etcd(
+                self._directory, stage.nodes, options.ports + 100, options.etcd, stage.tls
+            )
         else:
             preload = stage.preload and preloads.build(stage.preload, self._directory)
             cluster = Quoin(
                 self._directory, stage.nodes, options.ports, options.programs,
-                preload, dict(stage.environment),
+                preload, dict(stage.environment), stage.tls,
             )  # fmt: skip
         try:
             cluster.start()
@@ -151,6 +160,12 @@ def main():
     stages = plan.chosen([name for name in options.rows.split(",") if name])
     if options.touch_memory < 0:
         raise machine.Unsuitable("--touch-memory takes GiB, 0 or more")
+    if min(options.kubernetes_seconds, options.kubernetes_objects) < 1:
+        raise machine.Unsuitable("--kubernetes-seconds and --kubernetes-objects must be positive")
+    if options.etcd.is_dir():
+        options.etcd /= "etcd"
+    if not options.etcd.is_file():
+        raise machine.Unsuitable(f"{options.etcd} does not exist: pass an etcd binary to --etcd")
     if not stages:
         raise machine.Unsuitable(f"no row is called {options.rows}")
     options.data.mkdir(parents=True, exist_ok=True)

@@ -1,11 +1,9 @@
-"""The two programs that make load: wrk for HTTP/1.1 with JSON, h2load for gRPC."""
+"""wrk, which makes the load for HTTP/1.1 with JSON."""
 
 import json
 import pathlib
 import re
 import subprocess
-
-import protobuf
 
 _LUA = pathlib.Path(__file__).with_name("requests.lua")
 # The connections of a load stay open: a node that stalls for longer than this has failed.
@@ -44,41 +42,3 @@ def wrk(cluster, operation, connections, seconds, keys, may_break=False):
     result["requests"] = figures["requests"]
     result["bytes_each"] = figures["bytes"] / figures["requests"]
     return result
-
-
-def h2load(cluster, method, message, requests, directory, connections=8, streams=32):
-    """Runs h2load against the gRPC of the leader: `requests` times the same message."""
-    host, port = cluster.serving_address()
-    body = pathlib.Path(directory) / "message.grpc"
-    body.write_bytes(protobuf.framed(message))
-    url = f"http://{host}:{port}/etcdserverpb.KV/{method}"
-    headers = ["-H", "content-type: application/grpc", "-H", "te: trailers"]
-    _check_one(url, body, headers)
-    command = [
-        "h2load", "-t1", f"-c{connections}", f"-m{streams}", f"-n{requests}",
-        "-d", str(body), *headers, url,
-    ]  # fmt: skip
-    run = subprocess.run(command, check=False, capture_output=True, text=True, timeout=120)
-    rate = re.search(r"finished in ([\d.]+)(ms|s), ([\d.]+) req/s", run.stdout)
-    done = re.search(r"(\d+) succeeded, (\d+) failed, (\d+) errored, (\d+) timeout", run.stdout)
-    data = re.search(r"\((\d+)\) data$", run.stdout, re.MULTILINE)
-    if not rate or not done or not data:
-        raise LoadFailed(f"h2load: {run.stdout}{run.stderr}")
-    if [int(n) for n in done.groups()] != [requests, 0, 0, 0]:
-        raise LoadFailed(f"h2load: {done[0]} of {requests}")
-    return {
-        "rate": float(rate[3]),
-        "seconds": float(rate[1]) / (1000 if rate[2] == "ms" else 1),
-        "requests": requests,
-        "bytes_each": int(data[1]) / requests,
-    }
-
-
-def _check_one(url, body, headers):
-    """h2load sees only the status 200 that gRPC always has: one request is looked at whole."""
-    command = ["nghttp", "-v", "-n", "--no-dep", "-d", str(body), *headers, url]
-    answer = subprocess.run(
-        command, check=False, capture_output=True, text=True, timeout=20
-    ).stdout
-    if ":status: 200" not in answer or "grpc-status: 0" not in answer:
-        raise LoadFailed(f"{url} does not answer with grpc-status 0:\n{answer}")

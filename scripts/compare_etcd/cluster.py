@@ -4,13 +4,16 @@ stopped and killed."""
 import ctypes
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import time
 from abc import ABC, abstractmethod
 
+from certificates import Identity
 from http_client import HTTPClient
 
 START_SECONDS = 60
@@ -78,11 +81,23 @@ class Node:
         fields = dict(line.split(":", 1) for line in status.splitlines() if ":" in line)
         return tuple(int(fields[name].split()[0]) << 10 for name in ("VmRSS", "RssAnon"))
 
+    def peak_memory(self) -> int:
+        """The most resident bytes so far; 0 when the process is not running."""
+        try:
+            status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
+        except OSError:
+            return 0
+        found = re.search(r"^VmHWM:\s+(\d+)", status, re.MULTILINE)
+        return int(found[1]) << 10 if found else 0
+
 
 class Cluster(ABC):
     """Some nodes of one system, on data directories below `directory`."""
 
     name: str
+    # What clients authenticate with; None without TLS.
+    identity: Identity | None = None
+    _tls: ssl.SSLContext | None = None
 
     def __init__(self, directory, size):
         self.directory = pathlib.Path(directory) / self.name
@@ -137,7 +152,31 @@ class Cluster(ABC):
     def count(self):
         """How many keys there are, read linearizably."""
 
+    @abstractmethod
+    def term_at(self, number: int) -> int:
+        """The Raft term of that node; 0 when it does not respond."""
+
+    @abstractmethod
+    def empty(self, number: int) -> None:
+        """Stops a node and deletes its data, so that it is refilled when it starts."""
+
+    @abstractmethod
+    def gauges(self, number: int) -> dict[str, float]:
+        """Those of `retained` (bytes) and `loop_ms` (CPU time) that the node reports."""
+
     # What follows from that.
+
+    def _use_tls(self, identity: Identity) -> None:
+        self.identity = identity
+        self._tls = identity.client_context()
+
+    def connect(self, host: str, port: int, timeout: float) -> HTTPClient:
+        return HTTPClient(host, port, timeout, self._tls)
+
+    def settled_term(self) -> int:
+        """The term once any election in progress has ended."""
+        self.await_leader()
+        return max(self.term_at(node.number) for node in self.nodes)
 
     def start(self):
         self._refuse_taken_ports()
@@ -167,7 +206,7 @@ class Cluster(ABC):
 
     def _accepts(self):
         try:
-            with HTTPClient(*self.serving_address(), timeout=1) as client:
+            with self.connect(*self.serving_address(), timeout=1) as client:
                 return self.put(client, "started", "yes")
         except OSError:
             return False
@@ -202,7 +241,7 @@ class Cluster(ABC):
     def ask(self, number, method, target, body=None):
         """One request to one node: the body of its answer if that is 200, or None."""
         try:
-            with HTTPClient("127.0.0.1", self.client_port(number), timeout=5) as client:
+            with self.connect("127.0.0.1", self.client_port(number), timeout=5) as client:
                 status, answer = client.request(method, target, body)
                 return answer if status == 200 else None
         except OSError:

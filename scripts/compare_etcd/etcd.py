@@ -2,8 +2,11 @@
 
 import base64
 import json
+import shutil
+import time
 
-from cluster import Cluster, Node
+import certificates
+from cluster import START_SECONDS, Cluster, Node
 
 
 def _text(text):
@@ -15,25 +18,46 @@ class Etcd(Cluster):
     name = "etcd"
     # The gateway of etcd answers both on the client port: JSON by HTTP/1.1, gRPC by HTTP/2.
 
-    def __init__(self, directory, size, ports, program):
+    def __init__(self, directory, size, ports, program, tls=False):
         super().__init__(directory, size)
         self._ports = ports
-        members = ",".join(f"n{n}=http://127.0.0.1:{ports + 10 + n}" for n in self._numbers())
+        self._scheme = "https" if tls else "http"
+        security = self._secure() if tls else []
+        members = ",".join(f"n{n}={self._peer_url(n)}" for n in self._numbers())
         for number in self._numbers():
             home = self.directory / f"n{number}"
             home.mkdir()
-            client = f"http://127.0.0.1:{self.client_port(number)}"
-            peer = f"http://127.0.0.1:{ports + 10 + number}"
+            client = f"{self._scheme}://127.0.0.1:{self.client_port(number)}"
+            peer = self._peer_url(number)
             command = [
                 str(program), "--name", f"n{number}", "--data-dir", str(home / "data"),
                 "--listen-client-urls", client, "--advertise-client-urls", client,
                 "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                 "--initial-cluster", members, "--initial-cluster-state", "new",
-                "--log-level", "error",
+                "--log-level", "error", *security,
                 # Only a limit: by default etcd refuses writes from 2 GB of history on.
                 "--quota-backend-bytes", str(8 << 30),
             ]  # fmt: skip
             self.nodes.append(Node(number, command, home))
+
+    def _secure(self) -> list[str]:
+        """Issues certificates, and returns the flags for mutual TLS with clients and peers."""
+        authority = certificates.create_authority(self.directory)
+        self._use_tls(certificates.issue(authority, self.directory, "root"))
+        node = certificates.issue(authority, self.directory, "node")
+        return [
+            flag
+            for side in ("--", "--peer-")
+            for flag in (
+                f"{side}cert-file={node.certificate}",
+                f"{side}key-file={node.key}",
+                f"{side}trusted-ca-file={node.authority}",
+                f"{side}client-cert-auth",
+            )
+        ]
+
+    def _peer_url(self, number: int) -> str:
+        return f"{self._scheme}://127.0.0.1:{self._ports + 10 + number}"
 
     def _numbers(self):
         return range(1, self.size + 1)
@@ -54,6 +78,35 @@ class Etcd(Cluster):
 
     def term(self):
         return int(self._status(self.leader())["raftTerm"])
+
+    def term_at(self, number: int) -> int:
+        status = self._status(number)
+        return int(status["raftTerm"]) if status else 0
+
+    def empty(self, number: int) -> None:
+        """etcd cannot restart a member without its data: it must be removed and added again."""
+        node = self.nodes[number - 1]
+        other = number % self.size + 1
+        members = self._change_members(other, "list", {})["members"]
+        member = next(member["ID"] for member in members if member.get("name") == f"n{number}")
+        node.stop()
+        self._change_members(other, "remove", {"ID": member})
+        shutil.rmtree(node.directory / "data")
+        self._change_members(other, "add", {"peerURLs": [self._peer_url(number)]})
+        node.command[node.command.index("--initial-cluster-state") + 1] = "existing"
+
+    def _change_members(self, number: int, verb: str, request: dict[str, object]) -> dict:
+        """Retries, because etcd rejects a change until its peers have been connected for 5 s."""
+        deadline = time.monotonic() + START_SECONDS
+        while time.monotonic() < deadline:
+            response = self.ask(number, "POST", f"/v3/cluster/member/{verb}", json.dumps(request))
+            if response:
+                return json.loads(response)
+            time.sleep(0.2)
+        raise RuntimeError(f"etcd rejected member {verb} for {START_SECONDS} s")
+
+    def gauges(self, number: int) -> dict[str, float]:
+        return {}
 
     def serving_address(self):
         return "127.0.0.1", self.client_port(self.leader())

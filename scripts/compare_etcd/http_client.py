@@ -7,8 +7,12 @@ import socket
 class HTTPClient:
     """A connection that is opened at the first request. Every failure is an OSError."""
 
-    def __init__(self, host, port, timeout):
-        self._connection = http.client.HTTPConnection(host, port, timeout=timeout)
+    def __init__(self, host, port, timeout, tls=None):
+        self._connection = (
+            http.client.HTTPSConnection(host, port, timeout=timeout, context=tls)
+            if tls
+            else http.client.HTTPConnection(host, port, timeout=timeout)
+        )
 
     def __enter__(self):
         return self

@@ -1,29 +1,30 @@
 """What can be measured of one running cluster. A measure returns figures by name."""
 
+import pathlib
 import resource
 import time
+from dataclasses import dataclass
 
 import clients
-import protobuf
 from availability import memory
 from compaction import Compaction
 from heartbeat import Heartbeat
-from loading import PUTS_A_TRANSACTION, VALUE_BYTES, key
+from loading import PUTS_A_TRANSACTION, VALUE_BYTES
 
-# h2load repeats one message: so many requests at first, to see how many fill the seconds asked for.
-_PROBE = 20_000
 # wrk composes all of its requests first, and to warm up a few of them do.
 _WARMING_KEYS = 5_000
 
 
+@dataclass(frozen=True)
 class Setting:
     """What the measures of a run share."""
 
-    def __init__(self, seconds, soak_seconds, keys, directory):
-        self.seconds = seconds
-        self.soak_seconds = soak_seconds
-        self.keys = keys
-        self.directory = directory
+    seconds: int
+    soak_seconds: int
+    keys: int
+    generator: pathlib.Path
+    kubernetes_seconds: int
+    kubernetes_objects: int
 
 
 def http_load(operation, connections, part=1):
@@ -102,29 +103,6 @@ def soak(cluster, setting):
     before.require_writes(cluster, figures, connections + figures["broken"])
     _require(compaction.done, "history was never forgotten", figures)
     return figures
-
-
-def grpc_load(method):
-    """h2load with eight connections of 32 streams."""
-
-    def measure(cluster, setting):
-        name = key(42).encode()
-        if method == "Put":
-            message = protobuf.put_request(name, b"v" * VALUE_BYTES)
-        else:
-            message = protobuf.range_request(name)
-        probe = clients.h2load(cluster, method, message, _PROBE, setting.directory)
-        requests = max(_PROBE, int(probe["rate"] * setting.seconds))
-        before = _Before(cluster)
-        figures = clients.h2load(cluster, method, message, requests, setting.directory)
-        before.account(cluster, figures)
-        if method == "Put":
-            before.require_writes(cluster, figures, 1)
-        else:
-            _require(figures["bytes_each"] > VALUE_BYTES, "the key was not found", figures)
-        return figures
-
-    return measure
 
 
 class _Before:

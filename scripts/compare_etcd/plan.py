@@ -5,7 +5,9 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 
 from availability import failover, loaded_memory, restart
-from measures import delayed, grpc_load, http_load, lease_load, log_bytes, soak
+from grpc_measures import SMALL, grpc_load, json_after_load, pods
+from kubernetes import control_plane
+from measures import delayed, http_load, lease_load, log_bytes, soak
 
 ETCD, QUOIN = "etcd", "quoin"
 BOTH = (ETCD, QUOIN)
@@ -38,6 +40,9 @@ class Stage:
     once: bool = False
     # Measured only when it is named.
     on_request: bool = False
+    tls: bool = False
+    # Too long to repeat: measured in the first round only.
+    single_round: bool = False
 
 
 def _sweep(operation):
@@ -69,6 +74,51 @@ def _documents(name, preload):
 
 
 STAGES = (
+    # These measures load their own data. Reads come before writes, which add history.
+    Stage(
+        "small",
+        (
+            Measure("json-after-load", json_after_load),
+            Measure("grpc-get", grpc_load("get", SMALL, callers=128, connections=4)),
+            Measure("grpc-read-txn", grpc_load("read-txn", SMALL, callers=128, connections=4)),
+            Measure("grpc-pages", grpc_load("list", SMALL, callers=3, connections=3, page=500)),
+            Measure("grpc-put-1", grpc_load("put", SMALL)),
+            Measure("grpc-put", grpc_load("put", SMALL, callers=128, connections=4)),
+        ),
+        keys=0,
+    ),
+    Stage(
+        "large",
+        (
+            Measure("grpc-pods", grpc_load("list", pods(20_000), page=500)),
+            Measure("grpc-100mb", grpc_load("list", pods(10_000), callers=3, probe=True)),
+            Measure(
+                "grpc-guarded",
+                grpc_load(
+                    "guarded", pods(6_400, "/guarded/"), fill=False, callers=64, connections=4
+                ),
+            ),
+        ),
+        keys=0,
+    ),
+    Stage(
+        "huge",
+        (
+            Measure(
+                "grpc-150k",
+                grpc_load("list", pods(150_000), callers=3, connections=3, page=10_000),
+            ),
+        ),
+        keys=0,
+    ),
+    Stage(
+        "kubernetes",
+        (Measure("kubernetes", control_plane),),
+        keys=0,
+        on_request=True,
+        tls=True,
+        single_round=True,
+    ),
     Stage(
         "loads",
         (
@@ -77,8 +127,6 @@ STAGES = (
             Measure("put-256", http_load("put", 256)),
             Measure("get-64", http_load("get", 64)),
             Measure("get-256", http_load("get", 256)),
-            Measure("grpc-put", grpc_load("Put")),
-            Measure("grpc-get", grpc_load("Range")),
             Measure("txn", http_load("txn", 64)),
         ),
     ),

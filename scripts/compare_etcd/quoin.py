@@ -2,8 +2,10 @@
 
 import json
 import re
+import shutil
 import subprocess
 
+import certificates
 from cluster import Cluster, Node
 
 _VIRTUAL_HOST = "127.0.0.100"
@@ -12,7 +14,7 @@ _VIRTUAL_HOST = "127.0.0.100"
 class Quoin(Cluster):
     name = "quoin"
 
-    def __init__(self, directory, size, ports, programs, preload=None, environment=None):
+    def __init__(self, directory, size, ports, programs, preload=None, environment=None, tls=False):
         super().__init__(directory, size)
         self._ports = ports
         self._programs = programs
@@ -22,7 +24,15 @@ class Quoin(Cluster):
             "--nodes", str(size), "--client-base", str(ports + 1),
             "--peer-base", str(ports + 11), "--vip", f"{_VIRTUAL_HOST}:{ports}",
         ]  # fmt: skip
+        if tls:
+            init.append("--secure")
         subprocess.run(init, check=True, stdout=subprocess.DEVNULL)
+        if tls:
+            files = self.directory / "n1" / "tls"
+            certificate = files / "authority.pem"
+            authority = certificates.Identity(certificate, certificate, files / "authority.key")
+            # --secure also enables authentication; the common name is the user.
+            self._use_tls(certificates.issue(authority, self.directory, "root"))
         environment = dict(environment or {})
         if preload:
             environment["LD_PRELOAD"] = str(preload)
@@ -50,6 +60,32 @@ class Quoin(Cluster):
 
     def term(self):
         return self._status(self.leader())["term"]
+
+    def term_at(self, number: int) -> int:
+        status = self._status(number)
+        return status["term"] if status else 0
+
+    def empty(self, number: int) -> None:
+        node = self.nodes[number - 1]
+        node.stop()
+        for path in node.directory.iterdir():
+            if path.name in ("node.yaml", "tls", "output.log"):
+                continue
+            if path.is_dir():
+                shutil.rmtree(path)
+            else:
+                path.unlink()
+
+    def gauges(self, number: int) -> dict[str, float]:
+        page = (self.ask(number, "GET", "/metrics") or b"").decode()
+        metrics = dict(re.findall(r"^quoin_(\w+) (\S+)$", page, re.MULTILINE))
+        found = {}
+        if "store_bytes" in metrics:
+            live, history = metrics["store_bytes"], metrics["store_history_bytes"]
+            found["retained"] = float(live) + float(history)
+        if "loop_cpu_max_seconds" in metrics:
+            found["loop_ms"] = float(metrics["loop_cpu_max_seconds"]) * 1000
+        return found
 
     def serving_address(self):
         return self._virtual

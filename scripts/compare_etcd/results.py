@@ -46,6 +46,11 @@ class Results:
         found = self._all(system, measure, figure)
         return statistics.median(found) if found else None
 
+    def sum(self, system: str, measure: str, figure: str) -> float | None:
+        """Over all rounds, because a median would hide a rare failure. None when not measured."""
+        found = self._all(system, measure, figure)
+        return sum(found) if found else None
+
     def rounds(self, system: str, measure: str) -> int:
         return sum(
             line.get("measure") == measure and line.get("system") == system

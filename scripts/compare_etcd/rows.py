@@ -1,11 +1,20 @@
 """The tables: which figures are set against each other."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from plan import ETCD, QUOIN
 
 # A system, a measure and a figure.
 Source = tuple[str, str, str]
+
+
+@dataclass(frozen=True)
+class Target:
+    """A bound on a row's ratio, or on Quoin's own figure."""
+
+    bound: float
+    at_most: bool = False
+    of_ratio: bool = True
 
 
 @dataclass(frozen=True)
@@ -16,6 +25,11 @@ class Row:
     unit: str
     base: Source | None
     ours: Source
+    target: Target | None = None
+    # Also shows the failed calls and elections of its measure.
+    with_failures: bool = False
+    # The sum over the rounds instead of the median.
+    summed: bool = False
 
 
 def _both(title: str, unit: str, measure: str, figure: str) -> Row:
@@ -30,6 +44,63 @@ def _itself(title: str, unit: str, figure: str, base: str, ours: str) -> Row:
     return Row(title, unit, (QUOIN, base, figure), (QUOIN, ours, figure))
 
 
+def _goal(title: str, unit: str, measure: str, target: Target, figure: str = "rate") -> Row:
+    return replace(_both(title, unit, measure, figure), target=target, with_failures=True)
+
+
+def _never(title: str, measure: str, figure: str) -> Row:
+    return replace(_both(title, "", measure, figure), target=_limit(0), summed=True)
+
+
+def _limit(bound: float) -> Target:
+    return Target(bound, at_most=True, of_ratio=False)
+
+
+def _kubernetes(title: str, unit: str, figure: str, target: Target | None = None) -> Row:
+    return replace(_both(title, unit, "kubernetes", figure), target=target)
+
+
+_HALF = Target(0.5, at_most=True)
+
+GO_CLIENT = (
+    _goal("put, 128 callers", "/s", "grpc-put", Target(2)),
+    _both("… CPU of all nodes for a put", "µs", "grpc-put", "nodes_us"),
+    _goal("linearizable get, 128 callers", "/s", "grpc-get", Target(2)),
+    _both("… CPU of all nodes for a get", "µs", "grpc-get", "nodes_us"),
+    _goal("put, one caller", "/s", "grpc-put-1", Target(1.2)),
+    _goal("three clients page through 100,000 × 256 B", "keys/s", "grpc-pages", Target(4)),
+    _goal("read-only transaction, 128 callers", "/s", "grpc-read-txn", Target(2)),
+    _goal("compare-and-put of 10 KB, 64 callers, 3 watchers", "/s", "grpc-guarded", Target(2)),
+    _never("… missed events", "grpc-guarded", "missed"),
+    _never("… duplicated events", "grpc-guarded", "duplicated"),
+    _goal("20,000 × 10 KB in pages of 500", "keys/s", "grpc-pods", Target(1.2)),
+    _goal("three lists of 100 MB on one connection", "keys/s", "grpc-100mb", Target(1.2)),
+    _both("… slowest get on that connection", "ms", "grpc-100mb", "max"),
+    _goal("three clients list 150,000 × 10 KB, pages of 10,000", "keys/s", "grpc-150k",
+          Target(1.2)),
+    _goal("JSON put, one connection, after a bulk load: p99", "ms", "json-after-load", _HALF,
+          "p99"),
+)  # fmt: skip
+
+KUBERNETES = (
+    _never("elections", "kubernetes", "elections"),
+    _never("failed calls", "kubernetes", "failed"),
+    _never("missed watch events", "kubernetes", "missed"),
+    _never("duplicated watch events", "kubernetes", "duplicated"),
+    _kubernetes("write p50", "ms", "p50"),
+    _kubernetes("write p99", "ms", "p99", _HALF),
+    _kubernetes("slowest write", "ms", "max"),
+    _kubernetes("longest event-loop iteration, CPU time", "ms", "loop_ms", _limit(50)),
+    _kubernetes("peak RSS of the largest node", "MiB", "peak_rss"),
+    _kubernetes("… peak retained keys and values", "MiB", "retained"),
+    _kubernetes("… RSS / (1.4 × retained + 256 MiB)", "", "rss_share", _limit(1)),
+    _kubernetes("slowest full list", "s", "list_seconds"),
+    _kubernetes("snapshot", "s", "snapshot_seconds"),
+    _kubernetes("refill of an empty node", "s", "refill_seconds"),
+    _kubernetes("restart of all three to the first read", "s", "restart_seconds"),
+    _kubernetes("keys expired with their leases", "", "expired"),
+)
+
 AGAINST_ETCD = (
     _both("JSON put, 64 connections", "/s", "put-64", "rate"),
     _both("… its p99", "ms", "put-64", "p99"),
@@ -41,12 +112,8 @@ AGAINST_ETCD = (
     _both("JSON linearizable get, 64 connections", "/s", "get-64", "rate"),
     _both("… its p99", "ms", "get-64", "p99"),
     _both("… CPU of all nodes for a get", "µs", "get-64", "nodes_us"),
-    _both("gRPC put, 8×32", "/s", "grpc-put", "rate"),
-    _both("… CPU of all nodes for a put", "µs", "grpc-put", "nodes_us"),
-    _both("gRPC linearizable range, 8×32", "/s", "grpc-get", "rate"),
-    _both("… CPU of all nodes for a range", "µs", "grpc-get", "nodes_us"),
-    _rates("JSON put, 256: etcd gRPC put, 8×32", "grpc-put", "put-256"),
-    _rates("JSON linearizable get, 256: etcd gRPC range, 8×32", "grpc-get", "get-256"),
+    _rates("JSON put, 256: etcd gRPC put, 128", "grpc-put", "put-256"),
+    _rates("JSON linearizable get, 256: etcd gRPC get, 128", "grpc-get", "get-256"),
     _both("transactions of 100 puts, 64 connections", "keys/s", "txn", "rate"),
     _both("memory per node, 1.1 M keys, 20 s after the load", "MiB", "memory", "rss"),
     _both("… not backed by files", "MiB", "memory", "anonymous"),

@@ -2,7 +2,7 @@
 
 from plan import ETCD, QUOIN
 from results import Results
-from rows import AGAINST_ETCD, AGAINST_ITSELF, SOAK, Row
+from rows import AGAINST_ETCD, AGAINST_ITSELF, GO_CLIENT, KUBERNETES, SOAK, Row
 
 Line = tuple[str, ...]
 
@@ -24,34 +24,72 @@ def _figure(value: float | None, unit: str) -> str:
 
 def _cells(row: Row, results: Results) -> Line | None:
     """The line of a row; None when nothing of it was measured."""
-    base = results.median(*row.base) if row.base else None
-    ours = results.median(*row.ours)
+    combine = results.sum if row.summed else results.median
+    base = combine(*row.base) if row.base else None
+    ours = combine(*row.ours)
     if base is None and ours is None:
         return None
     rounds = {results.rounds(*side[:2]) for side in (row.base, row.ours) if side}
+    ratio = ours / base if ours is not None and base else None
     return (
         row.title,
         _figure(base, row.unit),
         _figure(ours, row.unit),
-        f"{ours / base:.2f}" if ours is not None and base else "",
+        "" if ratio is None else f"{ratio:.2f}",
+        _target(row, ours, ratio),
+        _failures(row, results, "failed"),
+        _failures(row, results, "elections"),
         "/".join(str(count) for count in sorted(rounds - {0})),
     )
+
+
+def _target(row: Row, ours: float | None, ratio: float | None) -> str:
+    target = row.target
+    if target is None:
+        return ""
+    value = ratio if target.of_ratio else ours
+    bound = f"{target.bound:g}" if target.of_ratio else _figure(target.bound, row.unit)
+    missed = value is not None and (
+        value > target.bound if target.at_most else value < target.bound
+    )
+    sign = "" if target.bound == 0 else "≤ " if target.at_most else "≥ "
+    return f"{sign}{bound}{' (missed)' if missed else ''}"
+
+
+def _failures(row: Row, results: Results, figure: str) -> str:
+    """etcd's count, then Quoin's."""
+    if not row.with_failures:
+        return ""
+    counts = (results.sum(system, row.ours[1], figure) for system in (ETCD, QUOIN))
+    return " / ".join("-" if count is None else number(count) for count in counts)
 
 
 def tables(results: Results) -> list[list[Line]]:
     """Each with its heads first, without lines and columns in which nothing was measured."""
     found = []
+    etcd = f"etcd {results.facts().get('etcd', '')}".rstrip()
     for head, rows in (
-        (("", "etcd", "Quoin"), AGAINST_ETCD),
+        (("gRPC, etcd's Go client", etcd, "Quoin"), GO_CLIENT),
+        ((_kubernetes_head(results), etcd, "Quoin"), KUBERNETES),
+        (("", etcd, "Quoin"), AGAINST_ETCD),
         (("", "base", "variant"), AGAINST_ITSELF),
-        ((_soak_head(results), "etcd", "Quoin"), SOAK),
+        ((_soak_head(results), etcd, "Quoin"), SOAK),
     ):
         lines = [cells for row in rows if (cells := _cells(row, results))]
         if lines:
-            filled = [column for column in range(5) if any(line[column] for line in lines)]
-            table = [(*head, "ratio", "rounds"), *lines]
+            table = [(*head, "ratio", "target", "failed calls", "elections", "rounds"), *lines]
+            columns = range(len(table[0]))
+            filled = [column for column in columns if any(line[column] for line in lines)]
             found.append([tuple(line[column] for column in filled) for line in table])
     return found
+
+
+def _kubernetes_head(results: Results) -> str:
+    objects, seconds = (
+        results.median(QUOIN, "kubernetes", figure) or results.median(ETCD, "kubernetes", figure)
+        for figure in ("objects", "seconds")
+    )
+    return f"Kubernetes with TLS: {objects or 0:,.0f} × 10 KB for {number(seconds or 0)} s"
 
 
 def _soak_head(results: Results) -> str:

@@ -1,0 +1,52 @@
+"""Runs the load generator in load/, which uses etcd's Go client."""
+
+import contextlib
+import json
+import pathlib
+import subprocess
+from collections.abc import Iterator, Sequence
+
+from clients import LoadFailed
+from cluster import Cluster
+
+Figures = dict[str, float]
+Process = subprocess.Popen[str]
+
+
+@contextlib.contextmanager
+def started(
+    program: pathlib.Path, cluster: Cluster, workload: str, flags: dict[str, object],
+    nodes: Sequence[int] = (),
+) -> Iterator[Process]:  # fmt: skip
+    """The running generator, connected to `nodes` or else to the leader. Its errors go to our
+    standard error."""
+    addresses = [("127.0.0.1", cluster.client_port(number)) for number in nodes]
+    scheme = "https" if cluster.identity else "http"
+    urls = [f"{scheme}://{host}:{port}" for host, port in addresses or [cluster.serving_address()]]
+    flags = {"endpoints": ",".join(urls), **flags}
+    if identity := cluster.identity:
+        flags |= {"cacert": identity.authority, "cert": identity.certificate, "key": identity.key}
+    command = [str(program), *(f"-{name}={value}" for name, value in flags.items()), workload]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def read_line(process: Process) -> str:
+    line = process.stdout.readline() if process.stdout else ""
+    if not line:
+        raise LoadFailed(f"the load generator exited with status {process.wait()}")
+    return line
+
+
+def read_figures(process: Process) -> Figures:
+    return json.loads(read_line(process))
+
+
+def run(
+    program: pathlib.Path, cluster: Cluster, workload: str, flags: dict[str, object]
+) -> Figures:
+    with started(program, cluster, workload, flags) as process:
+        return read_figures(process)
