@@ -121,19 +121,89 @@ struct ChangesTests {
     #expect(events == [KeyEvent(.delete(key: bytes("a")))])
   }
 
-  @Test("the keys that changed are the same for who asks each time and for who asks once")
-  func changedKeys() {
-    var (store, dice) = (Store(cuttingBeyond: 3), Dice(seed: 1))
+  @Test("the changed keys are those of the events, unless there are too many")
+  func changedKeys() throws {
+    var (store, dice) = (Store(cuttingBeyond: 1000), Dice(seed: 1))
     for _ in 0..<500 {
       let before = store.revision
       for _ in 0..<dice.next() % 8 {
         let key = "\(dice.next() % 60)"
         _ = dice.next() % 4 == 0 ? store.delete(.prefix(bytes(key))) : store.put(key, "")
       }
-      var unasked = store
-      unasked.recent = nil
-      let wanted = unasked.changedKeys(after: before, most: 5).map { Set($0) }
-      #expect(store.changedKeys(after: before, most: 5).map { Set($0) } == wanted)
+      let keys = try follow(store, from: WatchPosition(before)).flatMap(\.events).map(\.key)
+      #expect(store.changedKeys(after: before, most: 5) == (keys.count <= 5 ? keys : nil))
     }
+  }
+
+  @Test(
+    "a transaction's events can come in operation order from level 4, also after a snapshot",
+    arguments: [Level(3), Level(4)], [1, 2, 100])
+  func operationOrder(level: Level, most: Int) throws {
+    var store = Store()
+    store.deletedSingly = 2
+    store.raise(to: level)
+    for key in ["d1", "d2", "d3", "m"] { store.put(key, "") }
+    let start = WatchPosition(store.revision)
+    let put = { (key: String) in Transaction.Step.put(Put(key: bytes(key), value: [])) }
+    let deletes = ["m", "d"].map { Transaction.Step.delete(Delete(range: .prefix(bytes($0)))) }
+    for steps in [[put("z")] + deletes + [put("a")], [put("c"), put("b")]] {
+      store.apply(.transaction(Transaction(compare: [], success: steps, failure: [])))
+    }
+    var ordered = Self.all
+    ordered.inOperationOrder = true
+    for copy in [store, try store.restored()] {
+      let keys = try [Self.all, ordered].map { query in
+        try follow(copy, from: start, query, most: most).flatMap(\.events)
+          .map { String(decoding: $0.key, as: UTF8.self) }.joined(separator: " ")
+      }
+      #expect(keys[0] == "a d1 d2 d3 m z b c")
+      #expect(keys[1] == (level == Level(4) ? "z m d1 d2 d3 a c b" : keys[0]))
+    }
+  }
+
+  @Test(
+    "the index and the trees find the same, in either order, after compactions and a snapshot",
+    arguments: 1...6 as ClosedRange<UInt64>)
+  func indexAndTrees(seed: UInt64) throws {
+    var store = Store(cuttingBeyond: 3)
+    var random = RandomCommands(seed: seed, keys: 40)
+    for round in 0..<600 {
+      let operation = random.operation(near: store.revision.number)
+      if case .compact = operation, round > 300 { continue }
+      store.apply(operation)
+    }
+    let start = WatchPosition(store.oldestChange)
+    let middle = try #require(try store.read(RangeQuery(range: .all)).items.last).key
+    let ranges = [.all, .key(middle), KeyRange(start: [], end: .before(middle))]
+    for (range, isOrdered) in ranges.flatMap({ [($0, false), ($0, true)] }) {
+      var query = WatchQuery(range: range, wantsPrevious: true)
+      query.inOperationOrder = isOrdered
+      // A page that holds everything comes from the trees, and short ones from the index.
+      let whole = try follow(store, from: start, query, most: 100_000).flatMap(\.events)
+      #expect(!whole.isEmpty)
+      for (copy, most) in [(store, 1), (store, 5), (try store.restored(), 2)] {
+        #expect(try follow(copy, from: start, query, most: most).flatMap(\.events) == whole)
+      }
+    }
+  }
+
+  @Test("a search stops after a bounded number of revisions, and the next goes on there")
+  func boundedSearch() throws {
+    var store = raised()
+    for _ in 0..<Limits.revisionsSearchedAtOnce + 10 { store.put("other", "") }
+    for _ in 0..<10 { store.put("a", "") }
+    let query = WatchQuery(range: .key(bytes("a")))
+    let page = try store.view().changes(after: WatchPosition(Revision(1)), query, most: 3)
+    #expect(page.revisions.isEmpty && page.isCut)
+    #expect(try follow(store, from: page.end, query).count == 10)
+  }
+
+  @Test("a compaction empties the index")
+  func trimmed() {
+    var store = raised()
+    for key in 0..<2000 { store.put("\(key)", "") }
+    store.apply(.compact(store.revision))
+    for _ in 0..<4 { store.freeDropped() }
+    #expect(store.contents.index.count == 1)
   }
 }

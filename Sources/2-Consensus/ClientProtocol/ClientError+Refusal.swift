@@ -21,8 +21,8 @@ extension ClientError {
       case .comparesTooMuch(let limit):
         (
           .tooLarge,
-          "the comparisons would look at more than \(limit) keys; compare fewer ranges, or whether "
-            + "their mod_revision is less than one that you saw"
+          "the comparisons and reads of old revisions would look at more than \(limit) keys; use "
+            + "smaller ranges, or compare whether their mod_revision is less than one that you saw"
         )
       case .leaseNotFound(let lease):
         (.leaseNotFound, "the lease \(lease.number) does not exist; grant one first")

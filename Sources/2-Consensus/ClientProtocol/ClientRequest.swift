@@ -52,6 +52,8 @@ public struct ClientCall: Hashable, Sendable {
   /// A watch stays open while there is no leader. Watches are never forwarded, so it is not
   /// encoded.
   package var waitsForLeader = false
+  /// For a read-only transaction, which is not forwarded either.
+  package var transactionConsistency = Consistency.linearizable
 
   public init(
     _ request: ClientRequest, minIndex: LogIndex? = nil, timeoutMilliseconds: UInt32,

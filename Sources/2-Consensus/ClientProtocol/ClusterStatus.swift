@@ -101,3 +101,12 @@ public struct NodeStatus: Hashable, Sendable {
     self.reachable = reachable
   }
 }
+
+extension NodeStatus {
+  package static let diskFullRemark = "has a full disk, and rejects writes while it leads"
+  package static let memoryFullRemark = "is at its memory.limit, and rejects puts while it leads"
+
+  package var isOutOfSpace: Bool {
+    remarks.contains(Self.diskFullRemark) || remarks.contains(Self.memoryFullRemark)
+  }
+}

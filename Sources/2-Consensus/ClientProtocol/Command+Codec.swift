@@ -132,6 +132,18 @@ extension Command: BinaryCoded {
     self.init(operation, stamp: stamp, key: key, lock: lock, caller: caller)
   }
 
+  /// The transaction in an encoded command, if it cannot write and so needs no log entry. One with
+  /// an idempotency key, a session or a lock is logged all the same.
+  package static func readOnlyTransaction(in bytes: Bytes) -> Transaction? {
+    // After the format version: no flags, and the code of the operation.
+    guard bytes.count > 2, bytes[bytes.startIndex + 1] == 0,
+      bytes[bytes.startIndex + 2] == Code.transaction,
+      case .transaction(let transaction)? = (try? Command(decoding: bytes))?.operation,
+      transaction.isReadOnly
+    else { return nil }
+    return transaction
+  }
+
   private static func readOperation(
     from reader: inout ByteReader
   ) throws(DecodingFault) -> Operation {
@@ -176,22 +188,36 @@ extension LockGuard {
 }
 
 extension Put {
-  var encodedSize: Int { 18 + key.count + value.count }
+  private enum Flag {
+    static let wantsPrevious: UInt8 = 1
+    static let hasOrigin: UInt8 = 2
+  }
+
+  var encodedSize: Int { (origin == nil ? 18 : 34) + key.count + value.count }
 
   func write(to writer: inout ByteWriter) {
     lease.write(to: &writer)
-    writer.write(wantsPrevious)
+    writer.write((wantsPrevious ? Flag.wantsPrevious : 0) | (origin == nil ? 0 : Flag.hasOrigin))
     writer.write(sized: key)
     writer.write(sized: value)
+    guard let origin else { return }
+    writer.write(origin.createRevision.number)
+    writer.write(origin.version)
   }
 
   init(from reader: inout ByteReader) throws(DecodingFault) {
     let lease = try LeaseID?(from: &reader)
-    let wantsPrevious = try reader.readBool()
+    let flags = try reader.readUInt8()
+    guard flags <= Flag.wantsPrevious | Flag.hasOrigin else {
+      throw .unknown("flags of a put", value: UInt64(flags))
+    }
     self.init(
       key: try reader.readSized(limit: Limits.bytes),
       value: try reader.readSized(limit: Limits.bytes), lease: lease,
-      wantsPrevious: wantsPrevious)
+      wantsPrevious: flags & Flag.wantsPrevious != 0)
+    guard flags & Flag.hasOrigin != 0 else { return }
+    origin = KeyOrigin(
+      createRevision: Revision(try reader.readUInt64()), version: try reader.readUInt64())
   }
 }
 

@@ -30,6 +30,10 @@ extension Command.Operation {
 
   package var traits: Traits {
     switch self {
+    case .put(let put) where put.origin != nil, .putFor(let put, _) where put.origin != nil:
+      Traits(level: Level(4), auditAction: "put")
+    case .transaction(let transaction) where transaction.importsKeys:
+      Traits(level: Level(4), auditAction: "transaction")
     case .put: Traits(level: .first, auditAction: "put")
     case .delete: Traits(level: .first, auditAction: "delete")
     case .transaction: Traits(level: .first, auditAction: "transaction")
@@ -55,6 +59,8 @@ extension Command.Operation {
     case .put(let put), .putFor(let put, _):
       predicate(.put(put.key)) || (put.wantsPrevious && predicate(.read(.key(put.key))))
         || put.lease.map { predicate(.lease($0)) } == true
+        // A chosen create revision can take a lock from its holder.
+        || (put.origin != nil && predicate(.cluster))
     case .delete(let delete):
       predicate(.delete(delete.range)) || (delete.wantsPrevious && predicate(.read(delete.range)))
     case .transaction(let transaction):
@@ -73,6 +79,30 @@ extension Command.Operation {
 
   /// Whether a leader that has reached its memory limit must reject it.
   package var addsData: Bool { hasAccess { if case .put = $0 { true } else { false } } }
+}
+
+extension Transaction {
+  /// Whether neither branch has a put or a delete.
+  package var isReadOnly: Bool {
+    !hasStep { step in
+      switch step {
+      case .put, .delete: true
+      case .range, .transaction: false
+      }
+    }
+  }
+
+  fileprivate var importsKeys: Bool {
+    hasStep { if case .put(let put) = $0 { put.origin != nil } else { false } }
+  }
+
+  private func hasStep(where predicate: (Step) -> Bool) -> Bool {
+    func matches(_ step: Step) -> Bool {
+      guard case .transaction(let nested) = step else { return predicate(step) }
+      return nested.hasStep(where: predicate)
+    }
+    return success.contains(where: matches) || failure.contains(where: matches)
+  }
 }
 
 extension Transaction.Step {

@@ -92,6 +92,8 @@ public struct Put: Hashable, Sendable {
   public var lease: LeaseID?
   /// Answer with the key as it stood before.
   public var wantsPrevious: Bool
+  /// Replaces the create revision and version that the key would get. Needs level 4.
+  package var origin: KeyOrigin?
 
   public init(key: Bytes, value: Bytes, lease: LeaseID? = nil, wantsPrevious: Bool = false) {
     self.key = key

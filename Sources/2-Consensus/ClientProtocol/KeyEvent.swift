@@ -28,7 +28,7 @@ public struct KeyEvent: Hashable, Sendable {
 /// What one revision did to the keys that are watched.
 public struct RevisionEvents: Hashable, Sendable {
   public let revision: Revision
-  /// Ascending by key.
+  /// Ascending by key, unless the watch asks for operation order.
   public let events: [KeyEvent]
   /// More of this revision follows.
   public let isPart: Bool
@@ -50,6 +50,9 @@ public struct WatchQuery: Hashable, Sendable {
   public var wantsPrevious: Bool
   /// Say how far everything was told, this often in milliseconds, when nothing else is to be said.
   public var progress: UInt32?
+  /// The events of a transaction come in the order of its operations, not of their keys. Watches
+  /// are never forwarded, so it is not encoded.
+  package var inOperationOrder = false
 
   public init(
     range: KeyRange, from: Revision? = nil, wantsPuts: Bool = true, wantsDeletes: Bool = true,

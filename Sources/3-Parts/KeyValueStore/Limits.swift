@@ -20,8 +20,8 @@ enum Limits {
   static let previousItemBytes = 20
   /// Keys that one entry deletes one by one, some 2 µs each; ranges with more are cut out whole.
   static let deletedSingly = 128
-  /// Keys that the comparisons of one transaction look at, some 50 ns each; more would cost the
-  /// leader its office. A store that has more may be looked through once.
+  /// Keys that the comparisons of one transaction look at, some 50 ns each, while all other
+  /// writes wait. A store that has more may be looked through once.
   static let comparedKeys = 3_000_000
   /// Superseded versions dropped with each entry after a compaction, beside two for each one that
   /// the entry adds, so that the backlog of any load has an end. One costs a replica 1 to 2 µs: at
@@ -84,6 +84,27 @@ enum Limits {
   static let rightsNameBytes = 128
   /// Changes in one answer to a watch: some 2 ms of copying.
   static let changesAtOnce = 2000
+  /// Revisions that are searched for one such answer: a few milliseconds.
+  static let revisionsSearchedAtOnce = 50_000
+  /// So few changes are found faster in the index than in the trees, whatever the range.
+  static let changesWithoutTrees = 32
+  /// Puts and deletes of one transaction, which the log's decoder enforces; and the records that
+  /// they can make.
+  static let writesOfTransaction: UInt16 = 1024
+  static let recordsOfTransaction = Int(writesOfTransaction) + deletedSingly
+  /// Records that leave the index between two entries, after a compaction.
+  static let trimmedWhenIdle = 500
+  /// See `WorkBudget`: how many of these make one item of work.
+  static let visitsPerItem = 16
+  static let copiesPerItem = 8
+  static let oldVersionsPerItem = 4
+  static let bytesPerItem = 4096
+  /// The work of a change of users or roles.
+  static let rightsItems = 1000
+  /// The work of a read-only transaction that is no scan: some 0.4 ms.
+  static let transactionItemsAtOnce = 200
+  /// IDs in one time slot of the leases that are searched when one of them ends.
+  static let slotSearchedAtOnce = 1024
   /// Bytes of one snapshot chunk, the last one excepted: a frame that a busy link carries in about
   /// 2 ms.
   static let chunkBytes = 256 << 10

@@ -46,6 +46,8 @@ extension Record {
     hash.combine(lease)
     hash.combine(key)
     hash.combine(value)
+    if info.order != 0 { hash.combine(UInt64(info.order)) }
+    if info.past == .imported { hash.combine(UInt64.max) }
     return hash.value
   }
 }

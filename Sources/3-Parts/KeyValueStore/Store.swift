@@ -20,7 +20,8 @@ public struct Store: Sendable {
   // Beside `contents`, so that views do not share it: it is rebuilt when a snapshot is read.
   var garbage = Garbage()
   var severance = Severance()
-  var recent: RecentKeys?
+  /// Leases from which the present command has taken a key.
+  var vacated: [UInt64] = []
   /// See `Limits.deletedSingly`; tests choose less.
   var deletedSingly = Limits.deletedSingly
 
@@ -39,12 +40,19 @@ public struct Store: Sendable {
   public mutating func apply(
     _ command: Bytes, at index: LogIndex, time: LogTime
   ) -> CommandResult {
+    apply(decoded: try? Command(decoding: command), at: index, time: time)
+  }
+
+  mutating func apply(decoded command: Command?, at index: LogIndex, time: LogTime)
+    -> CommandResult
+  {
     let (elapsed, kept) = (note(index, time), contents.historyCount)
-    // An entry that came to free history leaves less of it than there was.
-    defer { collectGarbage(elapsed: elapsed, added: max(0, contents.historyCount - kept)) }
-    guard let command = try? Command(decoding: command), command.level <= contents.level else {
-      return result(.refused(.malformed))
+    defer {
+      if !vacated.isEmpty { endVacatedLeases() }
+      // An entry that came to free history leaves less of it than there was.
+      collectGarbage(elapsed: elapsed, added: max(0, contents.historyCount - kept))
     }
+    guard let command, command.level <= contents.level else { return result(.refused(.malformed)) }
     if contents.rights.isEnabled, let refusal = contents.refusal(of: command) {
       return result(.refused(refusal))
     }
@@ -154,7 +162,7 @@ public struct Store: Sendable {
     let next = contents.revision.next
     switch operation {
     case .put(let put):
-      if let lease = unknownLease(of: put) { return result(.refused(.leaseNotFound(lease))) }
+      if let refusal = contents.refusal(of: put) { return result(.refused(refusal)) }
       let previous = write(put, at: next)
       contents.revision = next
       return result(.put(previous: previous))
@@ -168,7 +176,12 @@ public struct Store: Sendable {
           operation, fresh: contents.freshNumber, time: contents.appliedTime, for: user))
     case .lease(let operation): return execute(operation, at: next, for: user)
     case .putFor(var put, let timeToLive):
-      let granted = grant(level >= Level(4) ? put.lease : nil, timeToLive: timeToLive, for: user)
+      guard contents.admits(put.origin) else {
+        return result(.refused(.futureRevision(current: contents.revision)))
+      }
+      let isImplicit = level >= Level(4)
+      let granted = grant(
+        isImplicit ? put.lease : nil, timeToLive: timeToLive, for: user, isImplicit: isImplicit)
       guard case .lease(let lease) = granted else { return result(granted) }
       put.lease = lease.id
       return execute(.put(put), for: user)

@@ -13,6 +13,7 @@ public struct StoreView: Sendable {
   var graves = RecordTree()
   /// The keys that do not exist either, but were deleted with many others.
   var deletions = DeletionTable()
+  var index = RevisionIndex()
   /// The last version that was dropped; nil: none since the store was made or restored.
   var lastDropped: Garbage.Item?
   /// Tells the store whether a view of this time is left: see `Severance`.
@@ -30,7 +31,7 @@ public struct StoreView: Sendable {
   /// The revision of the last write transaction.
   public internal(set) var revision = Revision(1)
   /// History before this revision is forgotten; 0: never compacted.
-  var compacted = Revision(0)
+  package internal(set) var compacted = Revision(0)
   /// The last entry that was applied.
   public internal(set) var appliedIndex = LogIndex.zero
   /// The log's time in that entry.

@@ -30,6 +30,8 @@ struct ReferenceStore {
     var end: UInt64
     /// When its last renewal was chosen.
     var renewed: Instant
+    /// It exists only while it has a key.
+    var isImplicit = false
   }
   /// A write under a name of its own.
   struct Operation {
@@ -65,6 +67,7 @@ struct ReferenceStore {
 
   /// What a command that stands at `index` answers.
   mutating func apply(_ command: Command, at index: LogIndex) -> CommandResult {
+    defer { leases = leases.filter { !$0.value.isImplicit || !keys(of: LeaseID($0.key)).isEmpty } }
     guard command.level <= level else { return refused(.malformed) }
     if let refusal = rights.refusal(of: command, leaseKeys: keys(of:)) { return refused(refusal) }
     guard let stamp = command.stamp else { return once(command, index) }
@@ -120,7 +123,9 @@ struct ReferenceStore {
     case .session(let operation): return result(execute(operation, index))
     case .lease(let operation): return execute(operation, index)
     case .putFor(var put, let timeToLive):
-      put.lease = LeaseID(grant(level >= Level(4) ? put.lease : nil, timeToLive, index))
+      let lease = grant(level >= Level(4) ? put.lease : nil, timeToLive, index)
+      leases[lease]?.isImplicit = level >= Level(4)
+      put.lease = LeaseID(lease)
       return execute(.put(put), index)
     case .add(let addition): return add(addition, next)
     case .release(let lock): return release(lock, next)

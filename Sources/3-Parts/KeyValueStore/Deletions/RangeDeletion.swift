@@ -14,6 +14,8 @@ struct RangeDeletion: Sendable {
   /// They do not exist from this revision on, unless they were written again.
   let revision: UInt64
   let range: KeyRange
+  /// See `RecordInfo.order`.
+  private(set) var order: UInt16 = 0
   /// Never empty: with its last key the deletion is forgotten.
   var keys = RecordTree()
 
@@ -38,24 +40,29 @@ struct RangeDeletion: Sendable {
     static let single: UInt8 = 0
     static let before: UInt8 = 1
     static let unbounded: UInt8 = 2
+    static let hasOrder: UInt8 = 16
   }
 
   /// ```
   /// revision u64 | start | end u8 (0 that key alone, 1 before the next, 2 none) | [key]
+  /// | [order u16, if 16 is added to end]
   /// ```
   func write(to writer: inout ByteWriter) {
     writer.write(revision)
     writer.write(sized: range.start)
+    let flag = order == 0 ? 0 : End.hasOrder
+    defer { if order != 0 { writer.write(order) } }
     switch range.end {
-    case .single: writer.write(End.single)
-    case .unbounded: writer.write(End.unbounded)
+    case .single: writer.write(End.single | flag)
+    case .unbounded: writer.write(End.unbounded | flag)
     case .before(let bound):
-      writer.write(End.before)
+      writer.write(End.before | flag)
       writer.write(sized: bound)
     }
   }
 
-  init(revision: UInt64, range: KeyRange, keys: RecordTree) {
+  init(revision: UInt64, range: KeyRange, order: UInt16, keys: RecordTree) {
+    self.order = order
     self.revision = revision
     self.range = range
     self.keys = keys
@@ -65,7 +72,7 @@ struct RangeDeletion: Sendable {
     revision = try reader.readUInt64()
     let start = try reader.readSized(limit: Limits.fieldBytes)
     let end = try reader.readUInt8()
-    switch end {
+    switch end & ~End.hasOrder {
     case End.single: range = .key(start)
     case End.unbounded: range = KeyRange(start: start, end: .unbounded)
     case End.before:
@@ -73,5 +80,8 @@ struct RangeDeletion: Sendable {
       range = KeyRange(start: start, end: .before(bound))
     default: throw .unknown("end of a range", value: UInt64(end))
     }
+    guard end & End.hasOrder != 0 else { return }
+    order = try reader.readUInt16()
+    guard order > 0 else { throw .inconsistent("a range deletion's order") }
   }
 }

@@ -22,17 +22,17 @@ extension Store {
   ///
   /// - Parameter singly: how many more keys this entry may bury one by one.
   mutating func remove(
-    _ delete: Delete, at revision: Revision, singly: inout Int
+    _ delete: Delete, at revision: Revision, order: UInt16 = 0, singly: inout Int
   ) -> Deleted {
     let count = delete.range.withBounds { contents.live.count(in: $0) }
     guard count > 0 else { return Deleted() }
-    guard count <= singly else { return cut(delete, at: revision) }
+    guard count <= singly else { return cut(delete, at: revision, order: order) }
     singly -= count
-    return bury(delete, at: revision)
+    return bury(delete, at: revision, order: order)
   }
 
   // A tombstone for each key.
-  private mutating func bury(_ delete: Delete, at revision: Revision) -> Deleted {
+  private mutating func bury(_ delete: Delete, at revision: Revision, order: UInt16) -> Deleted {
     var doomed: [Record] = []
     contents.forEachLive(in: delete.range) { record in
       doomed.append(record)
@@ -40,10 +40,10 @@ extension Store {
     }
     for record in doomed {
       _ = contents.live.remove(Position(record.key))
-      if record.info.hasLease { contents.leases.detach(record.key, from: record.lease) }
-      noteChange(of: record.key)
+      if record.info.hasLease { detach(record.key, from: record.lease) }
       let tombstone = Record.tombstone(
-        key: record.key, at: revision.number, superseding: record)
+        key: record.key, at: revision.number, order: order, superseding: record)
+      contents.index.append(tombstone)
       contents.graves.insert(tombstone)
       contents.recordHash &+= tombstone.stateHash
       contents.liveBytes -= record.byteCount
@@ -57,12 +57,18 @@ extension Store {
   }
 
   // All of them at once.
-  private mutating func cut(_ delete: Delete, at revision: Revision) -> Deleted {
+  private mutating func cut(_ delete: Delete, at revision: Revision, order: UInt16) -> Deleted {
     let keys = delete.range.withBounds { contents.live.cut($0) }
     let tally = keys.root.tally
     contents.liveBytes -= tally.bytes
     contents.deletions.append(
-      RangeDeletion(revision: revision.number, range: delete.range, keys: keys))
+      RangeDeletion(revision: revision.number, range: delete.range, order: order, keys: keys))
+    if contents.leases.implicitCount > 0 {
+      _ = keys.allSatisfy(in: Bounds(low: .start, high: nil)) { record in
+        if record.info.hasLease { vacated.append(record.lease) }
+        return true
+      }
+    }
     var deleted = Deleted(count: tally.records)
     guard delete.wantsPrevious else { return deleted }
     deleted.previous.reserveCapacity(tally.records)

@@ -18,6 +18,14 @@ struct LeaseTable: StateTable {
     var end: UInt64
     /// Whose quota it counts against; anybody who knows its ID may use it.
     var owner: String?
+    /// It was made for one put with a time to live, and ends with its last key.
+    var isImplicit = false
+    /// Orders the leases that end at the same reading of the clock. No part of the state: 0 in a
+    /// snapshot.
+    var renewal: UInt64 = 0
+
+    /// The time to live, with `isImplicit` in its highest bit.
+    var storedTime: UInt64 { timeToLive | (isImplicit ? 1 << 63 : 0) }
   }
 
   /// A key that a lease takes along.
@@ -44,6 +52,8 @@ struct LeaseTable: StateTable {
   /// time; and the latest of these times.
   private var called = ChunkedMap<UInt64, UInt64>()
   private var calledAt: UInt64 = 0
+  private(set) var implicitCount = 0
+  private var renewals: UInt64 = 0
   private var quota = Quota(limit: Limits.leases)
   /// Sum of the leases' hashes.
   private var leaseHash: UInt64 = 0
@@ -59,7 +69,8 @@ struct LeaseTable: StateTable {
 
   /// - Parameter fresh: its number when none is wanted.
   mutating func grant(
-    _ wanted: LeaseID?, timeToLive: UInt64, fresh: UInt64, for user: String?, at level: Level
+    _ wanted: LeaseID?, timeToLive: UInt64, fresh: UInt64, for user: String?, isImplicit: Bool,
+    at level: Level
   ) -> CommandResult.Outcome {
     guard quota.admits(1, for: user, at: level) else {
       return .refused(.tooManyLeases(limit: UInt64(Limits.leases)))
@@ -70,16 +81,22 @@ struct LeaseTable: StateTable {
     while leases[id] != nil { id += 1 }
     let bounded = min(max(timeToLive, Limits.leaseTime.lowerBound), Limits.leaseTime.upperBound)
     let owner = level >= Quota.perUser ? user : nil
-    put(Lease(timeToLive: bounded, end: end(after: bounded), owner: owner), as: id)
+    renewals += 1
+    let lease = Lease(
+      timeToLive: bounded, end: end(after: bounded), owner: owner, isImplicit: isImplicit,
+      renewal: renewals)
+    put(lease, as: id)
     return .lease(LeaseView(id: LeaseID(id), timeToLive: bounded, left: bounded))
   }
 
   /// - Returns: its whole time, which begins anew; 0 when it is gone.
   mutating func renew(_ lease: LeaseID) -> UInt64 {
-    let (id, clock) = (lease.number, clock)
+    renewals += 1
+    let (id, clock, renewal) = (lease.number, clock, renewals)
     let change = leases.update(id) { lease in
       let old = Self.hash(id, lease)
       lease.end = Self.end(after: lease.timeToLive, clock)
+      lease.renewal = renewal
       return (lease.timeToLive, Self.hash(id, lease) &- old)
     }
     guard let (timeToLive, difference) = change else { return 0 }
@@ -97,10 +114,14 @@ struct LeaseTable: StateTable {
   /// Every node comes by here, so what is over and gone leaves `slots` everywhere.
   mutating func pass(to time: UInt64) {
     clock = max(clock, time)
-    while let slot = firstSlot, (slot + 20) * Self.slotTime <= clock {
-      for id in slots.remove(slot) ?? [] {
+    var room = Limits.endedAtOnce
+    while room > 0, let slot = firstSlot, (slot + 20) * Self.slotTime <= clock {
+      var ids = slots.remove(slot) ?? []
+      while room > 0, let id = ids.popLast() {
+        room -= 1
         if let lease = leases[id] { look(at: id, when: max(lease.end, clock)) }
       }
+      if !ids.isEmpty { slots[slot] = ids }
     }
   }
 
@@ -120,6 +141,14 @@ struct LeaseTable: StateTable {
     leaseHash &-= Self.hash(lease.number, old)
     quota.add(-1, for: old.owner)
     called.remove(lease.number)
+    if old.isImplicit { implicitCount -= 1 }
+    // Otherwise short-lived leases with a long time to live would pile up in `slots`.
+    let slot = Self.slot(of: old.end)
+    let isEmpty = slots.update(slot) { ids in
+      if ids.count <= Limits.slotSearchedAtOnce { ids.removeAll { $0 == lease.number } }
+      return ids.isEmpty
+    }
+    if isEmpty == true { slots.remove(slot) }
     return true
   }
 
@@ -150,11 +179,12 @@ struct LeaseTable: StateTable {
   /// - Parameter limit: of leases and their keys together; the last lease may exceed it.
   mutating func due(at time: UInt64, limit: Int) -> [LeaseID] {
     callAgain(before: time)
-    var (due, room) = ([LeaseID](), limit)
-    while room > 0, let slot = firstSlot, slot * Self.slotTime <= time {
+    var (due, room, visits) = ([LeaseID](), limit, 4 * limit)
+    while room > 0, visits > 0, let slot = firstSlot, slot * Self.slotTime <= time {
       var ids = (slots.remove(slot) ?? [])[...]
       defer { if !ids.isEmpty { slots[slot] = Array(ids) } }
-      while room > 0, let id = ids.popFirst() {
+      while room > 0, visits > 0, let id = ids.popFirst() {
+        visits -= 1
         guard let lease = leases[id] else { continue }
         guard lease.end <= time else {
           look(at: id, when: lease.end)
@@ -194,20 +224,23 @@ struct LeaseTable: StateTable {
   private mutating func put(_ lease: Lease, as id: UInt64) {
     leases[id] = lease
     quota.add(1, for: lease.owner)
+    if lease.isImplicit { implicitCount += 1 }
     leaseHash &+= Self.hash(id, lease)
     look(at: id, when: lease.end)
   }
 
-  /// In the first slot that begins no earlier.
+  /// The first slot that begins no earlier.
+  private static func slot(of time: UInt64) -> UInt64 { (time + slotTime - 1) / slotTime }
+
   private mutating func look(at id: UInt64, when time: UInt64) {
-    let slot = (time + Self.slotTime - 1) / Self.slotTime
+    let slot = Self.slot(of: time)
     if slots.update(slot, { $0.append(id) }) == nil { slots[slot] = [id] }
   }
 
   private static func hash(_ id: UInt64, _ lease: Lease) -> UInt64 {
     var hash = StateHash(seed: 9)
     hash.combine(id)
-    hash.combine(lease.timeToLive)
+    hash.combine(lease.storedTime)
     hash.combine(lease.end)
     if var owner = lease.owner { owner.withUTF8 { hash.combine(UnsafeRawBufferPointer($0)) } }
     return hash.value
@@ -221,6 +254,16 @@ struct LeaseTable: StateTable {
 
   mutating func detach(_ key: UnsafeRawBufferPointer, from lease: UInt64) {
     attachments.remove(Attachment(lease: lease, key: Array(key)))
+  }
+
+  /// Includes keys that a range deletion has taken. Counting stops beyond `limit`.
+  func keyCount(of lease: LeaseID, limit: Int) -> Int {
+    var count = 0
+    visitKeys(of: lease) { _ in
+      count += 1
+      return count <= limit
+    }
+    return count
   }
 
   /// It may be gone: see `StoreView.firstKey`.
@@ -254,7 +297,7 @@ extension LeaseTable {
     leases.visit { id, lease in
       body {
         $0.write(id)
-        $0.write(lease.timeToLive)
+        $0.write(lease.storedTime)
         $0.write(lease.end)
         if let owner = lease.owner { $0.write(text: owner) }
       }
@@ -269,7 +312,9 @@ extension LeaseTable {
       clock = id
       return
     }
-    var lease = Lease(timeToLive: try reader.readUInt64(), end: try reader.readUInt64())
+    let time = try reader.readUInt64()
+    var lease = Lease(
+      timeToLive: time & ~(1 << 63), end: try reader.readUInt64(), isImplicit: time >> 63 == 1)
     if reader.remaining > 0 { lease.owner = try reader.readText(limit: Limits.rightsNameBytes) }
     guard id > 0, leases[id] == nil, quota.total < quota.capacity,
       Limits.leaseTime.contains(lease.timeToLive), lease.end < 1 << 62

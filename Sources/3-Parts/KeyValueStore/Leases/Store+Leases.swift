@@ -4,11 +4,28 @@ internal import Determinism
 internal import RaftTypes
 
 extension Store {
-  mutating func grant(_ id: LeaseID?, timeToLive: UInt64, for user: String?)
-    -> CommandResult.Outcome
-  {
+  mutating func grant(
+    _ id: LeaseID?, timeToLive: UInt64, for user: String?, isImplicit: Bool = false
+  ) -> CommandResult.Outcome {
     contents.leases.grant(
-      id, timeToLive: timeToLive, fresh: contents.freshNumber, for: user, at: level)
+      id, timeToLive: timeToLive, fresh: contents.freshNumber, for: user, isImplicit: isImplicit,
+      at: level)
+  }
+
+  mutating func detach(_ key: UnsafeRawBufferPointer, from lease: UInt64) {
+    contents.leases.detach(key, from: lease)
+    if contents.leases.implicitCount > 0 { vacated.append(lease) }
+  }
+
+  /// Ends the implicit leases that have lost their last key. This comes after the whole command,
+  /// because a later operation of a transaction may attach another.
+  mutating func endVacatedLeases() {
+    for id in vacated where contents.leases.leases[id]?.isImplicit == true {
+      if contents.firstKey(of: LeaseID(id), from: []) == nil {
+        _ = contents.leases.end(LeaseID(id))
+      }
+    }
+    vacated = []
   }
 
   mutating func execute(_ operation: LeaseOperation, at revision: Revision, for user: String?)
@@ -60,10 +77,8 @@ extension Store {
     }
     guard deleted > 0 else { return }
     contents.revision = revision
-    garbage.sortTail(dueAt: revision.number)
+    sortChanges(of: revision)
   }
-
-  func unknownLease(of put: Put) -> LeaseID? { contents.unknownLease(of: put) }
 
   /// How far the leases' clock has come, in milliseconds; nil while there are none, when it stands.
   public var leaseClock: UInt64? {

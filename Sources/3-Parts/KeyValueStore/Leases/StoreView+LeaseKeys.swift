@@ -1,5 +1,5 @@
 internal import BinaryCodec
-internal import ClientProtocol
+package import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
@@ -46,6 +46,16 @@ extension StoreView {
       bytes += key.count
     }
     return (keys, false)
+  }
+
+  /// All leases, the one that expires first in front.
+  package var leasesByExpiry: [LeaseID] {
+    var all: [(end: UInt64, renewal: UInt64, id: UInt64)] = []
+    leases.leases.visit { id, lease in
+      all.append((lease.end, lease.renewal, id))
+      return true
+    }
+    return all.sorted(by: <).map { LeaseID($0.id) }
   }
 
   /// The lease that a put names and nobody granted. The first level took any.

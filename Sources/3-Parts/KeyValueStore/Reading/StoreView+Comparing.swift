@@ -17,32 +17,48 @@ extension StoreView {
     }
   }
 
-  /// Refuses comparisons that would keep all other clients waiting. The first level took any.
-  func checkComparisons(of transaction: Transaction) throws(StoreRefusal) {
-    let most = max(Limits.comparedKeys, live.count)
-    if level > .first, comparedKeys(transaction) > most {
-      throw .comparesTooMuch(limit: UInt64(most))
-    }
+  /// Rejects a transaction that would keep all other clients waiting.
+  /// - Parameter countingPast: ranges at old revisions count too, as they do from level 4.
+  func checkVisits(of transaction: Transaction, countingPast: Bool) throws(StoreRefusal) {
+    let visits = visitedKeys(transaction, countingPast)
+    guard visits > Limits.comparedKeys, visits > live.count else { return }
+    throw .comparesTooMuch(limit: UInt64(max(Limits.comparedKeys, live.count)))
   }
 
-  /// On the worst path through it.
-  private func comparedKeys(_ transaction: Transaction) -> Int {
-    func nested(in steps: [Transaction.Step]) -> Int {
+  /// On the worst path through it. It decides a command's result, so it must not depend on the
+  /// shape of the trees, or on how far the index is trimmed.
+  private func visitedKeys(_ transaction: Transaction, _ countingPast: Bool) -> Int {
+    func visits(in steps: [Transaction.Step]) -> Int {
       var count = 0
-      for case .transaction(let inner) in steps { count += comparedKeys(inner) }
+      for step in steps {
+        switch step {
+        case .transaction(let inner): count += visitedKeys(inner, countingPast)
+        case .range(let query) where countingPast: count += changedKeyBound(of: query)
+        case .range, .put, .delete: break
+        }
+      }
       return count
     }
-    var count = max(nested(in: transaction.success), nested(in: transaction.failure))
+    var count = max(visits(in: transaction.success), visits(in: transaction.failure))
     for comparison in transaction.compare where comparison.mayWalk {
       count += comparison.range.withBounds { live.count(in: $0) }
     }
     return count
   }
+
+  /// At most so many keys of the query's range were written after its revision.
+  private func changedKeyBound(of query: RangeQuery) -> Int {
+    guard let old = query.revision, old < revision, old >= oldestRevision else { return 0 }
+    let keys = query.range.withBounds { bounds in
+      trees(at: old.number, in: bounds).reduce(0) { $0 + $1.count(in: bounds) }
+    }
+    return min(keys, index.count - index.firstPosition(from: old.next.number))
+  }
 }
 
 extension Comparison {
   /// Whether it may have to look at each key of a range.
-  fileprivate var mayWalk: Bool {
+  var mayWalk: Bool {
     if case .single = range.end { return false }
     // It fails with the first newer key, and the tree leads straight there.
     if case (.modRevision, .less) = (target, relation) { return false }

@@ -15,8 +15,14 @@ extension StoreView {
       return get(query.range.start)
     }
     var budget = PageBudget.page
-    guard let old = query.revision, old < revision else {
-      return newestPage(query, at: revision, &budget)
+    return page(query, newest: revision, &budget)
+  }
+
+  /// - Parameter newest: the revision that the newest keys count as; within a transaction that has
+  ///   written, the next one.
+  func page(_ query: RangeQuery, newest: Revision, _ budget: inout PageBudget) -> RangeResult {
+    guard let old = query.revision, old < newest else {
+      return newestPage(query, at: newest, &budget)
     }
     return oldPage(query, at: old, &budget)
   }
@@ -42,7 +48,8 @@ extension StoreView {
     }
   }
 
-  func checkRevision(_ asked: Revision?) throws(StoreRefusal) {
+  /// Throws unless that revision can be read; nil is the newest.
+  package func checkRevision(_ asked: Revision?) throws(StoreRefusal) {
     guard let asked else { return }
     guard asked <= revision else { throw .futureRevision(current: revision) }
     guard asked >= oldestRevision else { throw .compacted(oldest: oldestRevision) }
@@ -73,10 +80,16 @@ extension StoreView {
   }
 
   /// A page of the newest state; `revision` is what the answer calls it.
-  func newestPage(
+  private func newestPage(
     _ query: RangeQuery, at revision: Revision, _ budget: inout PageBudget
   ) -> RangeResult {
-    query.withBounds { [live] range, rest in
+    if case .single = query.range.end, query.after == nil {
+      let record = query.range.start.withUnsafeBytes { live.find(Position($0)) }
+      var page = Page(query, budget)
+      if page.wantsItems { page.more = record.map { !page.add($0) } ?? false }
+      return page.finish(count: record == nil ? 0 : 1, revision: revision, &budget)
+    }
+    return query.withBounds { [live] range, rest in
       let count = live.count(in: range)
       var page = Page(query, budget)
       if page.wantsItems {
@@ -95,7 +108,7 @@ extension StoreView {
   /// A page of the state at an older revision that is still kept.
   ///
   /// The range is counted for the first page only: that takes a look at each key that has changed.
-  func oldPage(
+  private func oldPage(
     _ query: RangeQuery, at revision: Revision, _ budget: inout PageBudget
   ) -> RangeResult {
     query.withBounds { range, rest in
@@ -113,7 +126,7 @@ extension StoreView {
   }
 
   /// What the trees hold now, corrected by the keys that have changed since.
-  private func count(in bounds: Bounds, at revision: Revision) -> Int {
+  func count(in bounds: Bounds, at revision: Revision) -> Int {
     var count = -graves.count(in: bounds)
     for tree in trees(at: revision.number, in: bounds) {
       count += tree.count(in: bounds)

@@ -12,17 +12,17 @@ extension StoreView {
   /// The same without a reference of its own: valid while this view and `record` are.
   func unretainedPredecessor(of record: Record) -> Unmanaged<Record>? {
     // Before the first version of a key there can only be a tombstone, and a link to one is never
-    // cut.
-    if record.version == 1 {
-      return record.unretainedSuperseded.flatMap { link in
-        let isKept = link._withUnsafeGuaranteedRef { tombstone in
-          keeps(Garbage.Item(record: tombstone, target: .tombstone))
-        }
-        return isKept ? link : nil
+    // cut. Before an imported version there can be either.
+    let isImported = record.info.past == .imported
+    let isFirst = record.version == 1 && !isImported
+    guard isFirst || keeps(Garbage.Item(record: record, target: .superseded)) else { return nil }
+    guard isFirst || isImported else { return record.unretainedSuperseded }
+    return record.unretainedSuperseded.flatMap { link in
+      let isKept = link._withUnsafeGuaranteedRef { older in
+        !older.isTombstone || keeps(Garbage.Item(record: older, target: .tombstone))
       }
+      return isKept ? link : nil
     }
-    guard keeps(Garbage.Item(record: record, target: .superseded)) else { return nil }
-    return record.unretainedSuperseded
   }
 
   /// The trees in which keys of a range may have versions of `revision`.

@@ -10,6 +10,7 @@ struct SnapshotBuilder: ~Copyable, Sendable {
   private var live = TreeBuilder()
   private var graves = TreeBuilder()
   private var garbage = Garbage()
+  private var index = RevisionIndex.Builder()
   /// Deletions whose keys have begun. Those before them are the keys that exist, and the graves.
   private var deletions = 0
   // The record that came last; the next one decides whether it was superseded.
@@ -102,6 +103,7 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     try settleLast(before: record)
     last = LastRecord(record: record, tag: tag)
     contents.recordHash &+= record.stateHash
+    if modRevision >= contents.compacted.number { index.add(record) }
     if tag == SnapshotFormat.Tag.live {
       live.append(record)
       if deletions == 0 {
@@ -128,6 +130,7 @@ struct SnapshotBuilder: ~Copyable, Sendable {
       deletions == contents.deletions.itemCount, hash == contents.stateHash
     else { throw .inconsistent("counts or hash differ from the snapshot's own") }
     garbage.sort()
+    contents.index = index.finish()
   }
 
   private mutating func finishPart() throws(DecodingFault) {
@@ -174,6 +177,8 @@ struct SnapshotBuilder: ~Copyable, Sendable {
   // A record's version says what comes before it: 1 follows a tombstone or nothing.
   private func check(_ next: Record, follows last: Record) throws(DecodingFault) {
     let fits = next.version == 0 ? last.version != 0 : next.version == last.version + 1
-    guard fits else { throw .inconsistent("a version does not follow the one before it") }
+    guard fits || next.info.past == .imported else {
+      throw .inconsistent("a version does not follow the one before it")
+    }
   }
 }

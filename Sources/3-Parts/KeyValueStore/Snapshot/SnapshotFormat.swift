@@ -14,6 +14,7 @@ internal import RaftTypes
 /// records, by key and then revision:
 ///   1 live, 2 superseded   key | mod u64 | value | create u64 | version u64 | lease u64
 ///   3 tombstone            key | mod u64
+///   from level 4, added to these tags: 16 if order u16 follows mod, 32 if the version is imported
 /// 4 for each deletion of the table of that name: its keys, as such records
 /// 0 end | live records u64 | history records u64 | state hash u64
 /// ```
@@ -38,6 +39,8 @@ enum SnapshotFormat {
     static let superseded: UInt8 = 2
     static let tombstone: UInt8 = 3
     static let deletion: UInt8 = 4
+    static let hasOrder: UInt8 = 16
+    static let isImported: UInt8 = 32
   }
 
   enum AnswerTag {
@@ -144,9 +147,13 @@ enum SnapshotFormat {
   }
 
   static func write(_ record: Record, isNewest: Bool, to writer: inout ByteWriter) {
-    writer.write(record.isTombstone ? Tag.tombstone : isNewest ? Tag.live : Tag.superseded)
+    let info = record.info
+    let tag = info.isTombstone ? Tag.tombstone : isNewest ? Tag.live : Tag.superseded
+    let flags = (info.order == 0 ? 0 : Tag.hasOrder) | (info.past == .imported ? Tag.isImported : 0)
+    writer.write(tag | flags)
     writer.write(sized: record.key)
-    writer.write(record.info.modRevision)
+    writer.write(info.modRevision)
+    if info.order != 0 { writer.write(info.order) }
     guard !record.isTombstone else { return }
     writer.write(sized: record.value)
     writer.write(record.createRevision)
@@ -160,19 +167,34 @@ enum SnapshotFormat {
     in bytes: UnsafeRawBufferPointer, at offset: Int
   ) throws(DecodingFault) -> (record: Record, tag: UInt8, end: Int)? {
     guard offset < bytes.count, bytes[offset] != Tag.end else { return nil }
-    let tag = bytes[offset]
-    guard tag <= Tag.tombstone else { throw .unknown("record", value: UInt64(tag)) }
+    let flags = bytes[offset] & (Tag.hasOrder | Tag.isImported)
+    let tag = bytes[offset] ^ flags
+    guard (Tag.live...Tag.tombstone).contains(tag) else {
+      throw .unknown("record", value: UInt64(bytes[offset]))
+    }
     var end = offset + 1
     guard let key = try field(in: bytes, at: &end), let modRevision = number(in: bytes, at: &end)
     else { return nil }
-    if tag == Tag.tombstone { return (Record.tombstone(key: key, at: modRevision), tag, end) }
+    var order: UInt16 = 0
+    if flags & Tag.hasOrder != 0 {
+      guard bytes.count - end >= 2 else { return nil }
+      order = UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: end, as: UInt16.self))
+      end += 2
+      guard order > 0, order < Limits.writesOfTransaction else {
+        throw .inconsistent("a record's order")
+      }
+    }
+    if tag == Tag.tombstone {
+      guard flags & Tag.isImported == 0 else { throw .inconsistent("an imported deletion") }
+      return (Record.tombstone(key: key, at: modRevision, order: order), tag, end)
+    }
     guard let value = try field(in: bytes, at: &end),
       let createRevision = number(in: bytes, at: &end),
       let version = number(in: bytes, at: &end), let lease = number(in: bytes, at: &end)
     else { return nil }
     let record = Record.make(
       key: key, value: value, createRevision: createRevision, modRevision: modRevision,
-      version: version, lease: lease)
+      version: version, lease: lease, order: order, isImported: flags & Tag.isImported != 0)
     return (record, tag, end)
   }
 

@@ -8,27 +8,35 @@ struct RecordInfo {
     case short = 1
     /// In a word for each.
     case long = 2
+    /// The same, and they do not continue those of the version before: see `KeyOrigin`.
+    case imported = 3
   }
 
   let modRevision: UInt64
   // The highest bits tell what kind of version it is and what stands before the key; keys and
-  // values are far shorter than that.
+  // values are far shorter than that. The bits in between hold `order`.
   private let keyBits: UInt32
   private let valueBits: UInt32
 
   private static let mark: UInt32 = 1 << 31
 
+  private static let countMask: UInt32 = 1 << 25 - 1
+
   init(
     modRevision: UInt64, keyCount: Int, valueCount: Int, isTombstone: Bool, past: Past,
-    hasLease: Bool
+    hasLease: Bool, order: UInt16
   ) {
     self.modRevision = modRevision
-    keyBits = UInt32(keyCount) | (isTombstone ? Self.mark : 0)
-    valueBits = UInt32(valueCount) | (hasLease ? Self.mark : 0) | past.rawValue << 29
+    keyBits = UInt32(keyCount) | UInt32(order >> 4) << 25 | (isTombstone ? Self.mark : 0)
+    valueBits =
+      UInt32(valueCount) | UInt32(order & 15) << 25 | past.rawValue << 29
+      | (hasLease ? Self.mark : 0)
   }
 
-  var keyCount: UInt32 { keyBits & (Self.mark - 1) }
-  var valueCount: UInt32 { valueBits & (1 << 29 - 1) }
+  var keyCount: UInt32 { keyBits & Self.countMask }
+  var valueCount: UInt32 { valueBits & Self.countMask }
+  /// How many writes of its transaction came before it: ten bits, and 0 before level 4.
+  var order: UInt16 { UInt16((keyBits >> 25 & 63) << 4 | valueBits >> 25 & 15) }
   /// The key does not exist from `modRevision` on.
   var isTombstone: Bool { keyBits & Self.mark != 0 }
   var hasLease: Bool { valueBits & Self.mark != 0 }
@@ -52,7 +60,7 @@ struct RecordHeader {
 /// search reads anyway:
 ///
 /// ```
-/// object 16 | info 16 | superseded 8 | [ past 8 or 16 ] [ lease 8 ] | key | value
+/// object 16 | info 16 | superseded 8 | [ past 8 to 24 ] [ lease 8 ] | key | value
 /// ```
 /// The first version of a key was created by its own revision and needs no `RecordInfo.Past`, nor
 /// does a tombstone.
@@ -66,13 +74,15 @@ struct RecordHeader {
 final class Record: ManagedBuffer<RecordHeader, UInt8> {
   static func make(
     key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, createRevision: UInt64,
-    modRevision: UInt64, version: UInt64, lease: UInt64, superseding old: consuming Record? = nil
+    modRevision: UInt64, version: UInt64, lease: UInt64, order: UInt16 = 0,
+    isImported: Bool = false, superseding old: consuming Record? = nil
   ) -> Record {
     let isTombstone = version == 0 && createRevision == 0
-    let past = isTombstone ? .none : Self.past(createRevision, modRevision, version)
+    let past =
+      isTombstone ? .none : isImported ? .imported : Self.past(createRevision, modRevision, version)
     let info = RecordInfo(
       modRevision: modRevision, keyCount: key.count, valueCount: value.count,
-      isTombstone: isTombstone, past: past, hasLease: lease != 0)
+      isTombstone: isTombstone, past: past, hasLease: lease != 0, order: order)
     let buffer = Record.create(minimumCapacity: info.keyOffset + info.byteCount) { _ in
       RecordHeader(info: info, superseded: nil)
     }
@@ -85,7 +95,7 @@ final class Record: ManagedBuffer<RecordHeader, UInt8> {
       case .short:
         let age = modRevision &- createRevision
         bytes.storeBytes(of: age << 32 | version, as: UInt64.self)
-      case .long:
+      case .long, .imported:
         bytes.storeBytes(of: createRevision, as: UInt64.self)
         bytes.storeBytes(of: version, toByteOffset: 8, as: UInt64.self)
       }
@@ -109,11 +119,12 @@ final class Record: ManagedBuffer<RecordHeader, UInt8> {
 
   /// Says that `key` does not exist from `revision` on.
   static func tombstone(
-    key: UnsafeRawBufferPointer, at revision: UInt64, superseding old: Record? = nil
+    key: UnsafeRawBufferPointer, at revision: UInt64, order: UInt16 = 0,
+    superseding old: Record? = nil
   ) -> Record {
     make(
       key: key, value: UnsafeRawBufferPointer(start: nil, count: 0), createRevision: 0,
-      modRevision: revision, version: 0, lease: 0, superseding: old)
+      modRevision: revision, version: 0, lease: 0, order: order, superseding: old)
   }
 
   // In a loop: a long chain that frees itself recursively would overflow the stack.
@@ -173,7 +184,7 @@ final class Record: ManagedBuffer<RecordHeader, UInt8> {
     return switch info.past {
     case .none: info.isTombstone ? 0 : info.modRevision
     case .short: info.modRevision &- number(at: 0) >> 32
-    case .long: number(at: 0)
+    case .long, .imported: number(at: 0)
     }
   }
 
@@ -183,7 +194,7 @@ final class Record: ManagedBuffer<RecordHeader, UInt8> {
     return switch info.past {
     case .none: info.isTombstone ? 0 : 1
     case .short: number(at: 0) & UInt64(UInt32.max)
-    case .long: number(at: 8)
+    case .long, .imported: number(at: 8)
     }
   }
 

@@ -14,12 +14,15 @@ struct Change: @unchecked Sendable {
   }
 
   let revision: UInt64
+  /// See `RecordInfo.order`; 0 for a watch in key order.
+  let order: UInt16
   let record: Record
   let kind: Kind
 
   func precedes(_ other: Change) -> Bool {
-    revision != other.revision
-      ? revision < other.revision : KeyOrder.compare(record.key, other.record.key) < 0
+    guard revision == other.revision else { return revision < other.revision }
+    guard order == other.order else { return order < other.order }
+    return KeyOrder.compare(record.key, other.record.key) < 0
   }
 
   func event(in view: StoreView, withPrevious: Bool) -> KeyEvent {

@@ -7,6 +7,11 @@ public struct WatchPosition: Hashable, Sendable {
   public let revision: Revision
   /// The last key of that revision that was told; nil: all of them were.
   public let key: Bytes?
+  /// That of the key's change: see `Change.order`.
+  var order: UInt16 = 0
+
+  /// The first revision with changes that were not sent.
+  var firstRevision: Revision { key == nil ? revision.next : revision }
 
   public init(_ revision: Revision, key: Bytes? = nil) {
     self.revision = revision
@@ -20,7 +25,7 @@ public struct ChangePage: Sendable {
   public let revisions: [RevisionEvents]
   /// Where to go on.
   public let end: WatchPosition
-  /// There is more.
+  /// There may be more.
   public let isCut: Bool
 }
 
@@ -34,42 +39,34 @@ extension StoreView {
   /// its deletions.
   var keepsLast: Bool { level > .first }
 
-  /// What happened to the keys of a range after a position, by revision and then by key.
+  /// The changes of a range after a position, by revision and then by key.
   ///
-  /// It costs what it finds: nodes of the trees whose newest record is older are not entered. No
-  /// more than `most` changes are held at a time, however many there are.
+  /// The work for one page is bounded, so a page may be empty although more follows.
   public func changes(
     after start: WatchPosition, _ query: WatchQuery, most: Int? = nil
   ) throws(StoreRefusal) -> ChangePage {
     let most = most ?? Limits.changesAtOnce
-    let first = start.key == nil ? start.revision.next : start.revision
-    guard first >= oldestChange else { throw .compacted(oldest: oldestChange) }
-    var found = query.range.withBounds {
-      gather(from: first.number, behind: start.key, in: $0, query, most)
+    guard start.firstRevision >= oldestChange else { throw .compacted(oldest: oldestChange) }
+    let (found, searched) = query.range.withBounds { bounds in
+      var search = ChangeSearch(self, query, bounds, after: start, most: most)
+      return search.run()
     }
-    found.sort { $0.precedes($1) }
-    return page(found, query, most)
+    return page(found, through: searched, query, most)
   }
 
-  /// Calls `body` with each key that was written or deleted after a revision.
-  /// - Returns: false when there are more than `most`, or many went at once.
-  func changedKeys(after revision: Revision, most: Int, _ body: (Bytes) -> Void) -> Bool {
-    guard revision >= compacted, deletions.since(revision.number).isEmpty else { return false }
-    var left = most
-    return KeyRange.all.withBounds { bounds in
-      [live, graves].allSatisfy { tree in
-        tree.allSatisfy(in: bounds, since: revision.number + 1) { record in
-          guard record.info.modRevision > revision.number else { return true }
-          guard left > 0 else { return false }
-          left -= 1
-          body(Array(record.key)[...])
-          return true
-        }
-      }
+  /// The changes of all keys from a revision on. Counting stops beyond `limit`.
+  func changeCount(from revision: UInt64, limit: Int) -> Int {
+    var count = index.count - index.firstPosition(from: revision)
+    for deletion in deletions.since(revision - 1) {
+      guard count <= limit else { break }
+      count += deletion.keys.count
     }
+    return count
   }
 
-  private func page(_ found: [Change], _ query: WatchQuery, _ most: Int) -> ChangePage {
+  private func page(
+    _ found: [Change], through searched: Revision, _ query: WatchQuery, _ most: Int
+  ) -> ChangePage {
     var revisions: [RevisionEvents] = []
     var events: [KeyEvent] = []
     var bytes = 0
@@ -81,10 +78,9 @@ extension StoreView {
         revisions.append(RevisionEvents(revision: revision, events: events, isPart: isPart))
         events = []
         if isFull {
-          return ChangePage(
-            revisions: revisions,
-            end: WatchPosition(revision, key: isPart ? Array(last.record.key)[...] : nil),
-            isCut: true)
+          var end = WatchPosition(revision, key: isPart ? Array(last.record.key)[...] : nil)
+          if isPart { end.order = last.order }
+          return ChangePage(revisions: revisions, end: end, isCut: true)
         }
       }
       let event = change.event(in: self, withPrevious: query.wantsPrevious)
@@ -94,48 +90,29 @@ extension StoreView {
     if let last = found.last {
       revisions.append(RevisionEvents(revision: Revision(last.revision), events: events))
     }
-    return ChangePage(revisions: revisions, end: WatchPosition(revision), isCut: false)
-  }
-
-  /// The first of them, and at least one more if there are more.
-  private func gather(
-    from first: UInt64, behind told: Bytes?, in bounds: Bounds, _ query: WatchQuery, _ most: Int
-  ) -> [Change] {
-    var found: [Change] = []
-    func add(_ revision: UInt64, _ record: Record, _ kind: Change.Kind) {
-      guard kind == .put ? query.wantsPuts : query.wantsDeletes else { return }
-      if revision == first, let told,
-        told.withUnsafeBytes({ KeyOrder.compare(record.key, $0) <= 0 })
-      {
-        return
-      }
-      found.append(Change(revision: revision, record: record, kind: kind))
-      guard found.count > 4 * (most + 1) else { return }
-      found.sort { $0.precedes($1) }
-      found.removeSubrange((most + 1)...)
-    }
-    func addLife(_ newest: Record) -> Bool {
-      var record: Record? = newest
-      while let version = record, version.info.modRevision >= first {
-        add(version.info.modRevision, version, version.isTombstone ? .delete : .put)
-        record = predecessor(of: version)
-      }
-      return true
-    }
-    for tree in [live, graves] { _ = tree.allSatisfy(in: bounds, since: first, addLife) }
-    for deletion in deletions.since(first - 1) where deletion.touches(bounds) {
-      _ = deletion.keys.allSatisfy(in: bounds) { record in
-        add(deletion.revision, record, .cut)
-        return addLife(record)
-      }
-    }
-    return found
+    return ChangePage(
+      revisions: revisions, end: WatchPosition(searched), isCut: searched < revision)
   }
 }
 
 extension Store {
   /// See `StoreView.oldestChange`.
   public var oldestChange: Revision { contents.oldestChange }
+
+  /// Whether all keys together have more than `limit` changes after a position.
+  package func hasChanges(after start: WatchPosition, beyond limit: Int) -> Bool {
+    contents.changeCount(from: start.firstRevision.number, limit: limit) > limit
+  }
+
+  /// The keys that were written or deleted after a revision, some of them more than once.
+  /// - Returns: nil if there are more than `most`, or many were deleted at once.
+  public mutating func changedKeys(after revision: Revision, most: Int) -> [Bytes]? {
+    guard revision >= contents.compacted, contents.deletions.since(revision.number).isEmpty else {
+      return nil
+    }
+    let positions = contents.index.firstPosition(from: revision.next.number)..<contents.index.count
+    return positions.count <= most ? positions.map { Array(contents.index[$0].key)[...] } : nil
+  }
 
   /// See `StoreView.changes`.
   public func changes(

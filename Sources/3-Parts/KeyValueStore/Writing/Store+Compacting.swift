@@ -17,6 +17,7 @@ extension Store {
   /// needs no entry: to be called now and then.
   public mutating func freeDropped() {
     if severance.isWaiting { severance.settle(&contents.era, limit: Limits.collectedWhenIdle) }
+    contents.index.trim(before: contents.compacted.number, limit: Limits.trimmedWhenIdle)
   }
 
   /// Forgets the history before `revision`: it can no longer be read from now on, and its records
@@ -46,6 +47,8 @@ extension Store {
   }
 
   private mutating func dropGarbage(_ portion: Int) {
+    // The index also has the versions that stay, so it is trimmed faster than others are dropped.
+    contents.index.trim(before: contents.compacted.number, limit: 4 * portion)
     for _ in 0..<portion {
       if dropDeletedKey() { continue }
       guard let item = nextGarbage() else { break }

@@ -1,6 +1,12 @@
-internal import ClientProtocol
+package import ClientProtocol
+internal import RaftTypes
 
 extension Store {
+  /// Throws `duplicateKey` if a path through the transaction writes a key twice.
+  package static func checkWrites(of transaction: Transaction) throws(StoreRefusal) {
+    _ = try TransactionFootprint(of: transaction)
+  }
+
   /// Does a transaction at `revision`, whole or not at all.
   ///
   /// As etcd does: every comparison, those of nested transactions too, is decided on the state
@@ -10,29 +16,46 @@ extension Store {
     let plan: TransactionPlan
     do throws(StoreRefusal) {
       let footprint = try TransactionFootprint(of: transaction)
-      try contents.checkComparisons(of: transaction)
+      if level > .first {
+        try contents.checkVisits(of: transaction, countingPast: level >= Level(4))
+      }
       plan = TransactionPlan(transaction, on: contents, footprint)
       try plan.check(against: contents)
     } catch {
       return result(.refused(error))
     }
-    var run = TransactionRun(revision: revision, singly: mostDeletedSingly)
+    var run = TransactionRun(
+      revision: revision, keepsOrder: level >= Level(4), singly: mostDeletedSingly)
     let outcome = perform(plan, &run)
     if run.wrote {
       contents.revision = revision
-      if plan.keyOrder == nil { garbage.sortTail(dueAt: revision.number) }
+      if plan.keyOrder == nil { sortChanges(of: revision) }
     }
     return result(.transaction(outcome))
+  }
+
+  /// Puts what the newest revision has written into key order.
+  mutating func sortChanges(of revision: Revision) {
+    garbage.sortTail(dueAt: revision.number)
+    contents.index.sortTail(from: revision.number)
   }
 
   /// What the steps of one transaction share.
   private struct TransactionRun {
     let revision: Revision
+    /// Whether records store the position of their operation.
+    let keepsOrder: Bool
+    var writes: UInt16 = 0
     var wrote = false
     /// Left of the page limits, which all ranges share.
     var budget = PageBudget.page
     /// How many more keys may be deleted one by one.
     var singly: Int
+
+    mutating func nextOrder() -> UInt16 {
+      defer { writes += 1 }
+      return keepsOrder ? writes : 0
+    }
   }
 
   private mutating func perform(
@@ -47,14 +70,16 @@ extension Store {
     for step in plan.steps {
       switch step {
       case .put(let put):
-        results.append(.put(previous: write(put, at: run.revision)))
+        results.append(.put(previous: write(put, at: run.revision, order: run.nextOrder())))
         run.wrote = true
       case .delete(let delete):
-        let deleted = remove(delete, at: run.revision, singly: &run.singly)
+        let order = run.nextOrder()
+        let deleted = remove(delete, at: run.revision, order: order, singly: &run.singly)
         if deleted.count > 0 { run.wrote = true }
         results.append(deleted.stepResult)
       case .range(let query):
-        results.append(.range(page(query, &run)))
+        let newest = run.wrote ? run.revision : contents.revision
+        results.append(.range(contents.page(query, newest: newest, &run.budget)))
       case .transaction:
         guard let inner = nested.next() else {
           preconditionFailure("Store: a nested transaction has no plan")
@@ -76,19 +101,12 @@ extension Store {
       guard case .put(let put) = steps[place] else {
         preconditionFailure("Store: step \(place) is no put")
       }
-      if let previous = write(put, at: run.revision) {
+      let position = run.keepsOrder ? UInt16(place) : 0
+      if let previous = write(put, at: run.revision, order: position) {
         results[place] = .put(previous: previous)
       }
       run.wrote = true
     }
     return results
-  }
-
-  private func page(_ query: RangeQuery, _ run: inout TransactionRun) -> RangeResult {
-    let newest = run.wrote ? run.revision : contents.revision
-    guard let old = query.revision, old < newest else {
-      return contents.newestPage(query, at: newest, &run.budget)
-    }
-    return contents.oldPage(query, at: old, &run.budget)
   }
 }

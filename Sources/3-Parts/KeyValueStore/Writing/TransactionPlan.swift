@@ -39,7 +39,7 @@ struct TransactionPlan {
       let left = Limits.previousBytes - bytes
       switch step {
       case .put(let put):
-        if let lease = state.unknownLease(of: put) { throw .leaseNotFound(lease) }
+        if let refusal = state.refusal(of: put) { throw refusal }
         if put.wantsPrevious, left >= 0 {
           bytes += state.liveBytes(in: .key(put.key), limit: left)
         }

@@ -1,0 +1,103 @@
+package import ClientProtocol
+package import RaftTypes
+
+/// How much a caller that has other duties applies at a time. It counts items, never time, so that
+/// a simulation repeats. One item is about the work of a small put, 2 µs. It has no effect on any
+/// result.
+package struct WorkBudget: Sendable {
+  /// What has become of an entry.
+  package enum Outcome {
+    /// With the result, if it is a command.
+    case applied(CommandResult?)
+    /// It alone exceeds the whole budget, and was not applied.
+    case tooLarge
+  }
+
+  fileprivate let limit: Int
+  fileprivate var used = 0
+
+  package init(_ limit: Int) { self.limit = limit }
+
+  package var isSpent: Bool { used >= limit }
+}
+
+extension Store {
+  /// Applies an entry and charges its work, unless it is too large for the budget.
+  package mutating func apply(_ entry: Entry, within budget: inout WorkBudget) -> WorkBudget.Outcome
+  {
+    let history = contents.historyCount
+    // Freeing compacted history is part of every entry.
+    defer { budget.used += 1 + max(0, history - contents.historyCount) }
+    guard case .command(let bytes) = entry.payload else { return .applied(apply(entry)) }
+    let command = try? Command(decoding: bytes)
+    let work = command.map { contents.work(of: $0, limit: budget.limit) } ?? 0
+    guard work <= budget.limit else { return .tooLarge }
+    let result = apply(decoded: command, at: entry.index, time: entry.logTime)
+    budget.used += work + (bytes.count + result.encodedSize) / Limits.bytesPerItem
+    return .applied(result)
+  }
+}
+
+// Upper estimates, which cost no more than a few descents for each operation.
+extension StoreView {
+  /// Counting may stop beyond `limit`.
+  fileprivate func work(of command: Command, limit: Int) -> Int {
+    let guardWork = command.lock.map(work) ?? 0
+    switch command.operation {
+    case .put, .putFor, .add, .compact, .raiseRevision, .session, .settle, .service, .lease(.grant):
+      return guardWork
+    case .delete(let delete): return guardWork + work(of: delete)
+    case .transaction(let transaction): return guardWork + work(of: transaction)
+    case .lease(.renew(let leases)): return guardWork + leases.count / 2
+    case .lease(.revoke(let lease)): return guardWork + leases.keyCount(of: lease, limit: limit)
+    case .lease(.pass(_, let ended)):
+      return ended.reduce(0) { $0 + 1 + leases.keyCount(of: $1, limit: limit - $0) }
+    case .release(let lock):
+      let queue = work(of: lock)
+      guard queue <= limit, let holder = place(of: lock), holder.info.hasLease else { return queue }
+      return guardWork + queue + leases.keyCount(of: LeaseID(holder.lease), limit: limit)
+    case .rights: return guardWork + Limits.rightsItems
+    }
+  }
+
+  func work(of transaction: Transaction) -> Int {
+    func total(_ steps: [Transaction.Step]) -> Int {
+      steps.reduce(steps.count) { sum, step in
+        switch step {
+        case .put: sum
+        case .delete(let delete): sum + work(of: delete)
+        case .range(let query): sum + work(of: query)
+        case .transaction(let nested): sum + work(of: nested)
+        }
+      }
+    }
+    var sum = max(total(transaction.success), total(transaction.failure))
+    for comparison in transaction.compare where comparison.mayWalk {
+      let tally = comparison.range.withBounds { live.tally(in: $0) }
+      sum += tally.records / Limits.visitsPerItem
+      if case .value = comparison.target { sum += tally.bytes / Limits.bytesPerItem }
+    }
+    return sum
+  }
+
+  private func work(of lock: LockGuard) -> Int { keyCount(lock.places) / Limits.copiesPerItem }
+
+  private func work(of delete: Delete) -> Int {
+    let count = keyCount(delete.range)
+    let visitsAll = level == .first || delete.wantsPrevious || leases.implicitCount > 0
+    return visitsAll ? count : min(count, Limits.deletedSingly)
+  }
+
+  private func work(of query: RangeQuery) -> Int {
+    let limit = query.content == .countOnly ? 0 : Int(query.limit ?? .max)
+    let copies = min(keyCount(query.range), limit, Limits.pageItems) / Limits.copiesPerItem
+    guard let old = query.revision, old < revision else { return copies }
+    if case .single = query.range.end, !isScan(query) { return 1 }
+    let changes = changeCount(from: old.next.number, limit: Limits.comparedKeys)
+    return copies + changes / Limits.oldVersionsPerItem
+  }
+
+  private func keyCount(_ range: KeyRange) -> Int {
+    if case .single = range.end { 1 } else { range.withBounds { live.count(in: $0) } }
+  }
+}
