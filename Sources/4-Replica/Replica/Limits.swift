@@ -8,6 +8,8 @@ package struct Limits: Hashable, Sendable {
   /// Long reads that are under way on their own thread. Each keeps the records that were replaced
   /// since it began. One takes some milliseconds, so the last of a full queue still comes in time.
   package var scans = 256
+  /// What one step applies, in the items of `WorkBudget`: some 10 ms.
+  package var workAtOnce = 5000
   /// Clients that follow changes: some 500 bytes each.
   package var watches = 100_000
   /// Applied command bytes after which the leader proposes a snapshot mark: as many as the state

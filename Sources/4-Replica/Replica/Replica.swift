@@ -16,6 +16,7 @@ package struct Replica: Sendable {
   package internal(set) var state: ReplicaState
   private(set) var requests: Requests
   private(set) var snapshots = Snapshots()
+  private var applier = Applier()
   private var watches = Watches()
   private var members = Members()
   private var statuses = StatusCollector()
@@ -75,7 +76,9 @@ package struct Replica: Sendable {
     state.now = now
     state.wallClock = wallClock
     address.passTime(&state)
+    applier.beginStep(work: state.settings.limits.workAtOnce)
     for input in inputs { take(input) }
+    if !applier.isEmpty { applyBacklog() }
     passDeadlines()
     repeat { stepCore() } while hasInputs
     if services.tend(&requests, &state) { while hasInputs { stepCore() } }
@@ -96,6 +99,7 @@ package struct Replica: Sendable {
     next = min(next, fitness.nextDeadline(after: state.now), watches.nextDeadline)
     next = min(next, statuses.nextDeadline, state.stopDeadline ?? .distantFuture)
     next = min(next, snapshots.nextDeadline(&state), permissions.nextDeadline)
+    next = min(next, applier.nextDeadline(after: state.now))
     return min(next, upkeep.nextDeadline(&state), services.nextDeadline(&state))
   }
 
@@ -129,6 +133,10 @@ package struct Replica: Sendable {
       snapshots.noteRequest(&state)
       requests.begin(call, .local(tag: tag), &state)
     case .scanned(let ticket, let reply): requests.scanned(ticket, reply, &state)
+    case .applied(let job, let store, let result):
+      guard let entry = applier.finish(job: job, store, &state) else { return }
+      wasApplied(entry, result)
+      stateAdvanced()
     case .subscribe(let call, let tag):
       watches.subscribe(call, tag, after: requests.newestRelayed, &state)
     case .wantsNews(let tag): watches.requestNext(tag, &state)
@@ -242,6 +250,7 @@ package struct Replica: Sendable {
   private var hasInputs: Bool {
     !state.queue.isEmpty || requests.hasHandoffs
       || (hasApplied && markTold != snapshots.newestMark)
+      || (state.core.holdsBackEntries && applier.isEmpty)
   }
 
   private mutating func stepCore() {
@@ -257,6 +266,7 @@ package struct Replica: Sendable {
     // One step may end a term as leader and campaign for the next; the address belongs to the
     // first.
     let (term, wasLeader) = (state.core.term, state.core.isLeader)
+    state.core.holdsBackEntries = !applier.isEmpty
     let output = state.core.step(state.queue.take(proposingAt: time), at: state.now)
     if output.relinquish { address.relinquish(in: term, &state) }
     carryOut(output)
@@ -279,7 +289,10 @@ package struct Replica: Sendable {
     for appended in output.appended where !requests.wasAppended(appended) {
       snapshots.wasAppended(appended.ticket)
     }
-    if !output.committed.isEmpty { apply(output.committed) }
+    if !output.committed.isEmpty {
+      applier.append(output.committed)
+      applyBacklog()
+    }
     if let seldom = output.seldom { carryOutRejections(seldom) }
     for read in output.readsReady { requests.isReady(read, &state) }
     leaseReads += UInt64(output.leaseReads)
@@ -294,6 +307,7 @@ package struct Replica: Sendable {
     }
     if let quarantine = seldom.quarantine {
       state.effects.events.append(.quarantined(quarantine))
+      applier.discard()
       snapshots.condemn(from: quarantine.found.index, &state)
       requests.failWaitingReads(&state)
     }
@@ -314,8 +328,11 @@ package struct Replica: Sendable {
     if let copy = seldom.oldCopy { state.effects.fault = .oldCopy(copy) }
   }
 
-  private mutating func apply(_ entries: [Entry]) {
-    for entry in entries {
+  // MARK: Applying
+
+  private mutating func applyBacklog() {
+    let before = state.store.appliedIndex
+    while let entry = applier.next {
       precondition(
         entry.index == state.store.appliedIndex.next,
         "Replica: entry \(entry.position) does not follow \(state.store.appliedIndex)")
@@ -324,18 +341,26 @@ package struct Replica: Sendable {
         state.effects.fault = .unknownLevel(level, at: entry.index)
         break
       }
-      let result = state.store.apply(entry)
-      requests.settle(entry.position, result, &state)
-      switch entry.payload {
-      case .command(let bytes): snapshots.noteCommand(size: bytes.count, at: state.now)
-      case .genesis(let cluster, _): state.cluster = cluster
-      case .membership(let membership): state.effects.events.append(.changedMembership(membership))
-      case .termStart, .address: break
-      case .level(let level): state.effects.events.append(.changedLevel(level))
-      case .snapshotMark: snapshots.cut(at: entry, &state)
-      }
+      guard case .applied(let result) = applier.applyNext(entry, &state) else { break }
+      wasApplied(entry, result)
     }
-    if state.settings.makesBackups { state.effects.applied += entries }
+    if state.store.appliedIndex > before { stateAdvanced() }
+  }
+
+  private mutating func wasApplied(_ entry: Entry, _ result: CommandResult?) {
+    requests.settle(entry.position, result, &state)
+    switch entry.payload {
+    case .command(let bytes): snapshots.noteCommand(size: bytes.count, at: state.now)
+    case .genesis(let cluster, _): state.cluster = cluster
+    case .membership(let membership): state.effects.events.append(.changedMembership(membership))
+    case .termStart, .address: break
+    case .level(let level): state.effects.events.append(.changedLevel(level))
+    case .snapshotMark: snapshots.cut(at: entry, &state)
+    }
+    if state.settings.makesBackups { state.effects.applied.append(entry) }
+  }
+
+  private mutating func stateAdvanced() {
     hasApplied = true
     upkeep.noteApplied(at: state.now)
     requests.serveWaitingReads(&state)
@@ -344,6 +369,7 @@ package struct Replica: Sendable {
   }
 
   private mutating func install(_ snapshot: SnapshotDescriptor) {
+    applier.discard()
     snapshots.install(snapshot, &state)
     requests.snapshotInstalled(through: snapshot.position.index, &state)
     watches.stateReplaced(&state)
@@ -395,12 +421,19 @@ package struct Replica: Sendable {
 // What the node shows of itself, without asking other nodes.
 extension Replica {
   package var ownStamp: ReplyStamp { state.stamp }
+  package var storeView: StoreView { mutating get { state.store.view() } }
+  /// Entries that consensus has handed out and that wait to be applied.
+  package var backlog: Int { mutating get { applier.count } }
   package var leaderHint: LeaderHint? { state.leaderHint }
   /// Whether it was told to stop.
   package var isStopping: Bool { state.isStopping }
   package var isDiskFull: Bool { state.diskIsFull }
   package var memoryIsShort: Bool { state.memoryIsShort }
   package var holdsAddress: Bool { address.isHeld }
+  /// Since the start, counting the first leader.
+  package var leaderChanges: UInt64 { requests.leaderChanges }
+  /// Writes that ended with an error instead of a result, since the start.
+  package var failedWrites: UInt64 { requests.failedWrites }
   /// Open watches and waits for a change.
   package var watchCount: Int { watches.count }
 

@@ -40,50 +40,6 @@ package enum SnapshotJob: Sendable {
   case condemn(LogIndex)
 }
 
-/// A look at the state that would hold up the loop. Carried out on any thread: the view does not
-/// change.
-package struct Scan: Sendable {
-  /// What is looked for.
-  package enum Work: Sendable {
-    /// Answered by `ReplicaInput.scanned`.
-    case range(Ticket, RangeQuery)
-    /// What a watch has missed; answered by `ReplicaInput.changesFound`.
-    case changes(UInt64, after: WatchPosition, WatchQuery)
-  }
-
-  package let work: Work
-  package let view: StoreView
-  /// Term, index and revision of the view, for the answer.
-  package let stamp: ReplyStamp
-  /// Nobody waits for the answer any longer.
-  package let deadline: Instant
-
-  static let tooLate = ClientError(
-    .timeout, "no response in time: long ranges are read one at a time; retry",
-    outcome: .notApplied, retryable: true)
-
-  /// The answer, of a scan whose turn comes at `now`.
-  package func carryOut(at now: Instant) -> ReplicaInput {
-    switch work {
-    case .range(let ticket, let query): read(ticket, query, at: now)
-    case .changes(let tag, let position, let query):
-      .changesFound(
-        tag, Result { () throws(StoreRefusal) in try view.changes(after: position, query) })
-    }
-  }
-
-  private func read(_ ticket: Ticket, _ query: RangeQuery, at now: Instant) -> ReplicaInput {
-    guard now < deadline else {
-      return .scanned(ticket, ClientReply(stamp: stamp, body: .failed(Self.tooLate)))
-    }
-    do throws(StoreRefusal) {
-      return .scanned(ticket, ClientReply(stamp: stamp, body: .range(try view.read(query))))
-    } catch {
-      return .scanned(ticket, ClientReply(stamp: stamp, body: .failed(ClientError(error))))
-    }
-  }
-}
-
 /// A frame and its addressee.
 package struct Outbound: Hashable, Sendable {
   package let to: NodeID

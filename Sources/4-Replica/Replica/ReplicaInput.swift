@@ -39,6 +39,8 @@ package enum ReplicaInput: Sendable {
   case changesFound(UInt64, Result<ChangePage, StoreRefusal>)
   /// The answer to a `Scan`.
   case scanned(Ticket, ClientReply)
+  /// The store after an entry that was applied on another thread.
+  indirect case applied(job: UInt64, Store, CommandResult?)
   /// The answers of the storage thread, in the order of its jobs.
   case ballotSaved(Ballot)
   case logSynced(LogCompletion)

@@ -11,6 +11,10 @@ package enum BootClock {
   /// The wall clock, for the log time of entries. May jump; the log's time does not.
   static func logTime() -> LogTime { LogTime(milliseconds: read(CLOCK_REALTIME) / 1_000_000) }
 
+  /// The CPU time of this process, and of the calling thread.
+  package static var processTime: TimeSpan { .nanoseconds(read(CLOCK_PROCESS_CPUTIME_ID)) }
+  package static var threadTime: TimeSpan { .nanoseconds(read(CLOCK_THREAD_CPUTIME_ID)) }
+
   private static func read(_ clock: clockid_t) -> UInt64 {
     var time = timespec()
     let result = clock_gettime(clock, &time)

@@ -111,6 +111,12 @@ where Files: Sendable {
     (replica.ownStamp, replica.state.core.leader)
   }
 
+  /// The store as it is now.
+  package var view: StoreView { Self.view(of: &replica) }
+
+  @inline(never)
+  private static func view(of replica: inout Replica) -> StoreView { replica.storeView }
+
   // ReplicaEffects says what depends on this order.
   private func honour(_ effects: ReplicaEffects) {
     let isSent = barrier.admit(effects)
@@ -149,7 +155,8 @@ where Files: Sendable {
     guard next < timerAt, !hasStopped else { return }
     timer?.cancel()
     timerAt = next
-    timer = eventLoop.schedule(after: next.since(BootClock.now())) {
+    // A task that is due at once would run before the loop has looked at its sockets.
+    timer = eventLoop.schedule(after: max(next.since(BootClock.now()), .microseconds(50))) {
       self.timerAt = .distantFuture
       self.offer(.timePassed)
     }

@@ -2,14 +2,14 @@ internal import Determinism
 import Glibc
 internal import Replica
 
-/// The thread that answers long reads from views of the state, while the event loop goes on with
-/// writes.
-///
-/// It pauses after each answer. That does not matter for one page, and when somebody reads page
-/// after page it leaves the processors to writes. Reads whose time is over are dropped; otherwise
-/// clients that ask again and again would keep it busy with answers that nobody waits for.
+/// The threads that work on views and copies of the state, while the event loop goes on.
 package final class ScanWorker: Sendable {
-  private let worker: Worker<Scan>
+  /// Long reads. It pauses after each, which leaves the processors to writes when a client reads
+  /// page after page.
+  private let scans: Worker<Scan>
+  /// Large entries, for which all writes wait.
+  private let entries: Worker<Scan>
+  private let jobs: Worker<@Sendable () -> Void>
 
   /// Rests so many times as long as a scan took.
   private static let restFactor: UInt64 = 3
@@ -17,7 +17,7 @@ package final class ScanWorker: Sendable {
   private static let longestRest: UInt64 = 50_000
 
   package init(_ mailbox: Mailbox) {
-    worker = Worker("scans") { scans, _ in
+    scans = Worker("scans") { scans, _ in
       BackgroundPriority.take()
       for scan in scans {
         let begun = BootClock.now()
@@ -26,10 +26,25 @@ package final class ScanWorker: Sendable {
         usleep(UInt32(clamping: min(work * Self.restFactor, Self.longestRest)))
       }
     }
+    entries = Worker("large-entries") { scans, _ in
+      for scan in scans { mailbox.post([scan.carryOut(at: BootClock.now())]) }
+    }
+    jobs = Worker("responses") { jobs, _ in
+      for job in jobs { job() }
+    }
   }
 
-  func submit(_ scans: [Scan]) { worker.submit(scans) }
+  func submit(_ work: [Scan]) {
+    for scan in work { (scan.isUrgent ? entries : scans).submit([scan]) }
+  }
 
-  /// Ends the thread after the scans at hand; does not wait for them.
-  package func stop() { worker.stop() }
+  /// Runs a step in the making of a large response; after `stop` it is dropped.
+  package func run(_ job: @escaping @Sendable () -> Void) { jobs.submit([job]) }
+
+  /// Ends the threads after the work at hand; does not wait for them.
+  package func stop() {
+    scans.stop()
+    entries.stop()
+    jobs.stop()
+  }
 }

@@ -4,7 +4,7 @@ internal import Determinism
 /// client wait, whatever it did.
 package struct TurnTimes: Sendable {
   /// Upper bounds of the classes, in milliseconds; the last class has none.
-  package static let bounds: [UInt64] = [1, 2, 5, 10, 20, 50, 100, 200, 500]
+  package static let bounds: [UInt64] = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000]
 
   /// Turns of each class.
   package private(set) var counts = [UInt64](repeating: 0, count: bounds.count + 1)

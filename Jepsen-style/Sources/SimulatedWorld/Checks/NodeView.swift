@@ -30,6 +30,7 @@ struct NodeView {
   /// Reads that a lease answered in this life.
   let leaseReads: UInt64
   private let handedOut: LogIndex
+  private let backlog: Int
 
   init(_ replica: inout Replica, nextDeadline: Instant) {
     // Stored properties where there are any: a computed one of another module is called with a
@@ -38,6 +39,7 @@ struct NodeView {
     vote = replica.state.core.ballot.vote
     commit = replica.state.core.commit
     handedOut = replica.state.core.handedOut
+    backlog = replica.backlog
     applied = replica.state.store.appliedIndex
     last = replica.state.core.log.last
     base = replica.state.core.log.base
@@ -70,7 +72,9 @@ struct NodeView {
     // A state that is lost or wrong is replaced by another's, and the log goes on from there.
     try demand(
       applied >= old.applied || (isSound && !old.isSound), id, "nothing applied is forgotten")
-    try demand(applied == handedOut || !isSound, id, "what is handed out is applied at once")
+    try demand(
+      applied.number + UInt64(backlog) == handedOut.number || !isSound, id,
+      "what is handed out is applied or in the backlog")
     try demand(
       !old.isLeader || !isLeader || term > old.term || last >= old.last, id,
       "a leader only appends (§5.3)")

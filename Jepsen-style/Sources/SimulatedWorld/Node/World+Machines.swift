@@ -107,6 +107,8 @@ extension World {
     settings.limits.lastSnapshotLeast = 1 << 10
     settings.limits.markEntriesLeast = swarm.markEntries
     settings.limits.chunkBytes = swarm.chunkBytes
+    // Entries then wait for later steps, and most transactions are applied on another thread.
+    if swarm.tailBytes == 0 { settings.limits.workAtOnce = 3 }
     return settings
   }
 

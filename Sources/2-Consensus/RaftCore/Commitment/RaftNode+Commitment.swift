@@ -26,7 +26,7 @@ extension RaftNode {
   /// Gives newly committed entries to the state machine, in order, up to the first slot without its
   /// body.
   mutating func handOutCommitted() {
-    guard handedOut < commit, stateIsSound else { return }
+    guard handedOut < commit, stateIsSound, !holdsBackEntries else { return }
     // Ends when the next entry is not in memory; the last pass has then asked storage for it.
     while handedOut < commit, handOut(entriesToApply()) || handOut(recalledToApply()) {}
   }

@@ -76,6 +76,8 @@ public struct RaftNode: Hashable, Sendable {
   public var claim: Bytes = []
   /// Whether this node would be a good leader. One that is not leads only if no other is.
   public var isFit = true
+  /// The state machine is busy with earlier entries, so no more are handed out.
+  package var holdsBackEntries = false
   /// The record that it commits when it hands over, opaque; nil when there is none.
   public var farewell: Bytes?
 

@@ -16,6 +16,8 @@ package final class RequestContext {
   package private(set) var deadline = Instant.distantFuture
   /// No read is served from an older state.
   package var minIndex: LogIndex?
+  /// For read-only transactions.
+  package var transactionConsistency = Consistency.linearizable
   package private(set) var isEnded = false
   private var lastStamp: ReplyStamp?
   private var cleanups: [(() -> Void)?] = []
@@ -126,7 +128,8 @@ package final class RequestContext {
       completion(reply)
     }
     services.submit(
-      request, as: caller, timeout: remaining, minIndex: minIndex ?? self.minIndex, to: handler,
+      request, as: caller, timeout: remaining, minIndex: minIndex ?? self.minIndex,
+      transactionConsistency: transactionConsistency, to: handler,
       tag: 0)
   }
 

@@ -31,10 +31,11 @@ package final class Services {
   /// `receiver` gets exactly one response.
   package func submit(
     _ request: ClientRequest, as caller: Caller?, timeout: TimeSpan, minIndex: LogIndex?,
-    to receiver: any ReplyReceiver, tag: UInt64
+    transactionConsistency: Consistency = .linearizable, to receiver: any ReplyReceiver, tag: UInt64
   ) {
-    let call = ClientCall(
+    var call = ClientCall(
       request, minIndex: minIndex, timeoutMilliseconds: timeout.callTimeout, caller: caller)
+    call.transactionConsistency = transactionConsistency
     guard audit != nil || caller == nil && hasIgnoredCredential else {
       return port.submit(call, from: receiver, tag: tag)
     }

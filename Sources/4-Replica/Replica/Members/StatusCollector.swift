@@ -108,6 +108,8 @@ struct StatusCollector: Sendable {
       diskBytes: node.diskBytes, reachable: true, standing: node.standing(of: id))
     status.remarks = copies.remarks(of: id, at: node.now)
     if let addressProblem { status.remarks.append(addressProblem) }
+    if node.diskIsFull { status.remarks.append(NodeStatus.diskFullRemark) }
+    if node.memoryIsShort { status.remarks.append(NodeStatus.memoryFullRemark) }
     if let backupFault { status.remarks.append("cannot make backups: \(backupFault.prefix(200))") }
     if node.store.services.drained.contains(id) {
       status.remarks.append("is drained, until kvctl node undrain \(id.number)")

@@ -44,11 +44,14 @@ struct Call: Sendable {
   var stage: Stage
   /// An earlier attempt may have been applied, whatever becomes of this one.
   var isResent = false
+  /// A transaction that cannot write. It is served like a read.
+  var readOnlyTransaction: Transaction?
 
   /// Whether it may have had an effect although no answer came.
   var hasEffect: Bool {
     switch call.request {
-    case .write, .changeMembership, .raiseLevel, .transferLeadership, .takeSnapshot: true
+    case .write: readOnlyTransaction == nil
+    case .changeMembership, .raiseLevel, .transferLeadership, .takeSnapshot: true
     case .read, .clusterStatus, .membership, .watch, .awaitChange, .examine, .services: false
     }
   }
@@ -56,7 +59,8 @@ struct Call: Sendable {
   /// Whether doing it twice may differ from doing it once.
   var isWrite: Bool {
     switch call.request {
-    case .write, .changeMembership: true
+    case .write: readOnlyTransaction == nil
+    case .changeMembership: true
     case .read, .raiseLevel, .transferLeadership, .takeSnapshot, .clusterStatus, .membership,
       .watch, .awaitChange, .examine, .services:
       false
@@ -110,7 +114,14 @@ struct Call: Sendable {
   /// It then reads linearizably.
   func mayLackPermission(_ node: inout ReplicaState) -> Bool {
     node.store.asksWhoCalls && !node.core.isLeader && node.core.leader != nil
-      && node.store.refusal(of: call.request, by: call.caller) != nil
+      && readDenial(&node) != nil
+  }
+
+  func readDenial(_ node: inout ReplicaState) -> StoreRefusal? {
+    guard let transaction = readOnlyTransaction else {
+      return node.store.refusal(of: call.request, by: call.caller)
+    }
+    return node.store.refusal(of: transaction, by: call.caller)
   }
 
   /// A new leader knows the level and the permissions only once it has applied an entry of its own

@@ -5,6 +5,7 @@ internal import RaftTypes
 /// connections open, so nothing else would end the requests that were forwarded to it.
 struct DeposedLeaders: Sendable {
   private var leader: NodeID?
+  private(set) var changes: UInt64 = 0
   private(set) var deadline = Instant.distantFuture
 
   /// - Parameter gracePeriod: enough for a leader that handed over to respond by itself.
@@ -12,6 +13,7 @@ struct DeposedLeaders: Sendable {
     guard let current, current != leader else { return }
     if leader != nil { deadline = now + gracePeriod }
     leader = current
+    changes += 1
   }
 
   /// The latest leader, once when the deadline has passed.

@@ -38,6 +38,9 @@ struct Requests: Sendable {
   /// Of the newest write that a leader has acknowledged through this node, which may not have
   /// applied it yet.
   private(set) var newestRelayed: ReplyStamp?
+  private(set) var failedWrites: UInt64 = 0
+
+  var leaderChanges: UInt64 { deposed.changes }
 
   init(idOffset: UInt64) { self.idOffset = idOffset }
 
@@ -60,7 +63,10 @@ struct Requests: Sendable {
     }
     let wanted = min(call.timeoutMilliseconds, node.settings.limits.timeoutMilliseconds)
     let timeout = TimeSpan.milliseconds(UInt64(max(1, wanted)))
-    let call = Call(call: call, origin: origin, deadline: node.now + timeout, stage: .offered)
+    var call = Call(call: call, origin: origin, deadline: node.now + timeout, stage: .offered)
+    if case .write(let command) = call.call.request {
+      call.readOnlyTransaction = Command.readOnlyTransaction(in: command)
+    }
     route(calls.add(call), call, &node)
   }
 
@@ -73,6 +79,8 @@ struct Requests: Sendable {
     switch call.call.request {
     case .read(_, let consistency), .examine(_, let consistency):
       read(ticket, call, consistency, &node)
+    case .write where call.readOnlyTransaction != nil:
+      read(ticket, call, call.call.transactionConsistency, &node)
     case .write(let command) where node.core.isLeader: write(ticket, command, call, &node)
     case .clusterStatus:
       calls.move(ticket, to: .gathering)
@@ -239,10 +247,15 @@ struct Requests: Sendable {
 
   private mutating func serve(_ ticket: Ticket, _ node: inout ReplicaState) {
     guard let call = calls.remove(ticket) else { return }
-    if node.store.asksWhoCalls,
-      let denial = node.store.refusal(of: call.call.request, by: call.call.caller)
-    {
+    if node.store.asksWhoCalls, let denial = call.readDenial(&node) {
       return deliver(.failed(ClientError(denial)), to: call.origin, &node)
+    }
+    if let transaction = call.readOnlyTransaction {
+      guard node.store.isScan(transaction) else {
+        return deliver(.written(node.store.evaluate(transaction)), to: call.origin, &node)
+      }
+      calls.restore(call, as: ticket)
+      return scan(ticket, .transaction(ticket, transaction), until: call.deadline, &node)
     }
     if case .examine(let question, _) = call.call.request {
       return deliver(node.store.examine(question, for: call.call.caller), to: call.origin, &node)
@@ -255,7 +268,7 @@ struct Requests: Sendable {
     }
     guard !node.store.isScan(query) else {
       calls.restore(call, as: ticket)
-      return scan(ticket, query, until: call.deadline, &node)
+      return scan(ticket, .range(ticket, query), until: call.deadline, &node)
     }
     do throws(StoreRefusal) {
       deliver(.range(try node.store.read(query)), to: call.origin, &node)
@@ -265,15 +278,12 @@ struct Requests: Sendable {
   }
 
   private mutating func scan(
-    _ ticket: Ticket, _ query: RangeQuery, until deadline: Instant, _ node: inout ReplicaState
+    _ ticket: Ticket, _ work: Scan.Work, until deadline: Instant, _ node: inout ReplicaState
   ) {
     guard scans < node.settings.limits.scans else { return fail(ticket, .tooManyScans, &node) }
     scans += 1
     calls.move(ticket, to: .scanning)
-    node.effects.scans.append(
-      Scan(
-        work: .range(ticket, query), view: node.store.view(), stamp: node.stamp, deadline: deadline)
-    )
+    node.offload(work, until: deadline)
   }
 
   mutating func scanned(_ ticket: Ticket, _ reply: ClientReply, _ node: inout ReplicaState) {
@@ -452,6 +462,7 @@ struct Requests: Sendable {
 
   mutating func finish(_ ticket: Ticket, _ body: ClientReply.Body, _ node: inout ReplicaState) {
     guard let call = calls.remove(ticket) else { return }
+    if case .failed = body, call.isWrite { failedWrites += 1 }
     deliver(call.qualified(body), to: call.origin, &node)
   }
 

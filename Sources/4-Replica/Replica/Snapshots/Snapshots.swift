@@ -167,7 +167,7 @@ struct Snapshots: Sendable {
       preconditionFailure("Snapshots: \(snapshot.position) is to be installed but not loaded")
     }
     received = []
-    node.store = store
+    node.replaceStore(with: store)
     node.cluster = snapshot.cluster
     _ = marking.takeWaiting()
     reachedMark(snapshot.position.index, &node)

@@ -14,7 +14,8 @@ struct LeaseClock: Sendable {
   private var told: UInt64 = 0
   private var passed = TimeSpan.zero
   private var last: Instant?
-  /// More leases are over than one entry ends: the next one follows at once.
+  /// More leases are over than one entry ends: the next one follows when that is applied, so
+  /// that writes wait behind one of them at most.
   var hasMore = false
 
   var reading: UInt64 { told + passed.milliseconds }
@@ -33,7 +34,7 @@ struct LeaseClock: Sendable {
     }
     passed = passed + min(now.since(last), Self.step)
     self.last = now
-    return passed >= (hasMore ? Self.pause : Self.step)
+    return passed >= (hasMore && clock == told ? Self.pause : Self.step)
   }
 
   /// The log hears of it with this turn's proposals.
@@ -45,9 +46,8 @@ struct LeaseClock: Sendable {
 
   /// When the log should hear of it again, whatever turns come between.
   var nextDeadline: Instant {
-    let pause = hasMore ? Self.pause : Self.step
-    return last.map { $0 + .nanoseconds(pause.nanoseconds - min(passed, pause).nanoseconds) }
-      ?? .distantFuture
+    let rest = TimeSpan.nanoseconds(Self.step.nanoseconds - min(passed, Self.step).nanoseconds)
+    return last.map { $0 + (hasMore ? min(rest, Self.pause) : rest) } ?? .distantFuture
   }
 
   /// Between two such entries others have their turn.

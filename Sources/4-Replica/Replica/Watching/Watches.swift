@@ -11,8 +11,8 @@ struct Watches: Sendable {
   /// The hash of the permissions by which the open watches were authorized.
   private var authorizedBy: UInt64 = 0
 
-  /// Revisions that are searched on the event loop: some 0.1 ms.
-  private static let revisionsAtOnce: UInt64 = 1000
+  /// Changes that are searched on the event loop: some 0.1 ms.
+  private static let changesAtOnce = 1000
   /// If one step changes more keys, every watch searches for itself.
   private static let keysAtOnce = 1000
 
@@ -99,12 +99,9 @@ struct Watches: Sendable {
       }
       return
     }
-    guard newest.number - watch.position.revision.number <= Self.revisionsAtOnce else {
+    guard !node.store.hasChanges(after: watch.position, beyond: Self.changesAtOnce) else {
       table.update(tag) { $0.stage = .searching }
-      return node.effects.scans.append(
-        Scan(
-          work: .changes(tag, after: watch.position, watch.query), view: node.store.view(),
-          stamp: node.stamp, deadline: .distantFuture))
+      return node.offload(.changes(tag, after: watch.position, watch.query))
     }
     let page = Result { () throws(StoreRefusal) in
       try node.store.changes(after: watch.position, watch.query)
