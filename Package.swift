@@ -192,6 +192,8 @@ let package = Package(
     // 0 Ground
     .systemLibrary(
       name: "CLZ4", path: "Sources/0-Ground/CLZ4", providers: [.apt(["liblz4-dev"])]),
+    .systemLibrary(
+      name: "CZlib", path: "Sources/0-Ground/CZlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CPrefetch", path: "Sources/0-Ground/CPrefetch"),
     .target(name: "CChecksum", path: "Sources/0-Ground/CChecksum"),
     .target(name: "CProcess", path: "Sources/0-Ground/CProcess", cSettings: commit),
@@ -266,8 +268,8 @@ let package = Package(
       ].map { "Dashboard/\($0)" }),
     module(
       "EtcdAPI", on: .interfaces,
-      uses: vocabulary + ["ClientProtocol", "ClientServices", "JSONText"],
-      outside: http2),
+      uses: vocabulary + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore"],
+      outside: http2 + crypto + ["CZlib"]),
     module(
       "KeyValueClient", on: .interfaces,
       uses: vocabulary + ["ClientProtocol", "JSONText", "NetworkTypes"],

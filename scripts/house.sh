@@ -6,14 +6,14 @@ root=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd)
 
 # Debian packages beyond a Swift toolchain: git fetches the Swift packages, liblz4 compresses,
 # jemalloc is kvnode's heap.
-packages=(git liblz4-dev libjemalloc-dev)
+packages=(git liblz4-dev zlib1g-dev libjemalloc-dev)
 # What only tests with real networks, bent clocks and etcdctl use; they skip, and say so, without it.
 lab_packages=(iproute2 nftables libfaketime etcd-client curl jq)
 # What counts instructions; without it they are not judged.
 count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
-shell_sources=(scripts/{house.sh,build.sh,address-trials,benchmarks,budget,check,client-suites,compare-etcd,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,doc-examples,down,failover-soak,faultlab,fix,instructions,lab,package,package-trial,stress,test,up} Jepsen-style/live-matrix .ci/run
+shell_sources=(scripts/{house.sh,build.sh,address-trials,benchmarks,budget,check,client-suites,compare-etcd,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,doc-examples,down,etcd.sh,etcd-differential,failover-soak,faultlab,fix,instructions,lab,package,package-trial,stress,test,up} Jepsen-style/live-matrix .ci/run
   scripts/packaging/{postinst,prerm,postrm})
 
 say() { printf '==> %s\n' "$*"; }

@@ -23,16 +23,35 @@ extension Scenario {
     #expect(try await rootEtcd.call("/kv/lease/leases").leases.list.map(\.ID.int) == [lease])
     try await etcd.call("/kv/lease/revoke", ["ID": lease])
     #expect(try await etcd.inspect(lease, withKeys: false) == nil)
+    let snapshot = try await rootEtcd.stream("/maintenance/snapshot", [[:]], halfCloses: true)
+    #expect(try await snapshot.next().blob.text.hasPrefix("UVNOU"), "QSNP")
+    while try await snapshot.next().remaining_bytes != .null {}
+    snapshot.exchange.close()
+    if target.isSecure { try await expectDenial { try await etcd.call("/maintenance/snapshot") } }
+
     guard target.api == .grpc else { return }
     let serving: [UInt8] = [0x08, 1]
     let anonymous = etcdAdapter(V1Client(node: node))
     #expect(try await anonymous.callGRPC("/grpc.health.v1.Health/Check", []) == serving)
+    let health = try await node.openGRPC("/grpc.health.v1.Health/Watch", token: nil)
+    health.send(message: [], isLast: true)
+    #expect(try await health.wait { $0.takeMessage() } == serving)
+    health.close()
+    Coverage.record(health.request)
+
+    func stream(_ key: String) async throws -> [UInt8] {
+      var request = FieldWriter()
+      request.write(1, key)
+      return try await etcd.callGRPC("/etcdserverpb.KV/RangeStream", request.bytes)
+    }
+    #expect(try await stream(prefix).contains(Array(prefix.utf8)))
+    if target.isSecure { try await expectDenial { try await stream("secret/a") } }
   }
 
   /// The methods that are deliberately unimplemented, and what each points to.
   static let unimplemented = [
     "/cluster/member/add": "kvctl member add", "/cluster/member/update": "kvctl member address",
-    "/maintenance/snapshot": "kvctl snapshot save", "/maintenance/downgrade": "UPGRADING.md",
+    "/maintenance/downgrade": "UPGRADING.md",
   ]
 
   func unimplementedMethods() async throws {

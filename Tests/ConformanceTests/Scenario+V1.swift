@@ -77,7 +77,10 @@ extension Scenario {
 
   func status() async throws {
     let anonymous = V1Client(node: node)
-    for probe in ["/livez", "/readyz"] {
+    let checks = ["leader", "data_corruption", "linearizable_read", "non_learner"]
+    try await expectRejection(v1: "not_found") { try await anonymous.call("GET", "/readyz/other") }
+    for probe in ["/livez", "/readyz", "/livez/serializable_read"] + checks.map({ "/readyz/" + $0 })
+    {
       #expect(try await anonymous.send("GET", probe).text == "ok\n")
     }
     #expect(try await anonymous.call("GET", "/health").health.text == "true")

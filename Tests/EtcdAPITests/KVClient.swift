@@ -20,6 +20,10 @@ final class KVClient: CallOutput {
   }
 
   func send(_ message: [UInt8], taken: (() -> Void)?) { response = message }
+  func send(_ message: FieldWriter, taken: (() -> Void)?) {
+    response = MessageEncoder.bytes(of: message)
+  }
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void) { body() }
   func end(_ status: Status) { self.status = status }
 
   /// The client gives up the call that is under way.
@@ -36,8 +40,8 @@ final class KVClient: CallOutput {
     call = try server.open("/etcdserverpb.KV/" + method, timeout: nil, to: self)
     call?.receive(writer.bytes[...])
     call?.inputEnded()
-    call = nil
     guard let status else { return "no response" }
+    call = nil
     guard status == .ok else { return "error \(status.code): \(status.message)" }
     return try Self.text(of: response[...], kind: kind)
   }

@@ -21,11 +21,11 @@ struct LargeResultTests {
 
   private func itemCount(_ response: String) -> Int { response.ranges(of: "/900000").count }
 
-  /// Another client writes and compacts before each of the first reads that name a revision.
-  private func compactBeforePages(times: Int) {
+  /// Another client writes and compacts between a transaction and the reading of its ranges.
+  private func compactBeforeReads(times: Int) {
     var left = times
-    client.port.beforeRequest = { [unowned port = client.port] request in
-      guard case .read(let query, _) = request, query.revision != nil, left > 0 else { return }
+    client.port.beforeView = { [unowned port = client.port] in
+      guard left > 0 else { return }
       left -= 1
       port.apply(.put(Put(key: bytes("other"), value: [])))
       port.apply(.compact(port.store.revision))
@@ -40,8 +40,8 @@ struct LargeResultTests {
 
   @Test("a transaction's ranges show its own revision, whatever is written before they are read")
   func isolation() throws {
-    client.port.beforeRequest = { [unowned port = client.port] request in
-      if case .read = request { port.apply(.delete(Delete(range: .all))) }
+    client.port.beforeView = { [unowned port = client.port] in
+      port.apply(.delete(Delete(range: .all)))
     }
     #expect(itemCount(try client.run([all, marker, all])) == 12)
   }
@@ -53,35 +53,33 @@ struct LargeResultTests {
     #expect(response.hasPrefix("delete@8 6 ") && itemCount(response) == 6)
   }
 
-  @Test(
-    "a read that a compaction overtakes starts again, but not for ever", arguments: [true, false])
-  func compactedRead(inTransaction: Bool) throws {
-    let request = inTransaction ? .transaction([all]) : all
-    compactBeforePages(times: 2)
-    #expect(itemCount(try client.run(request)) == 6)
-    compactBeforePages(times: 10)
-    #expect(try client.run(request).hasPrefix("error aborted: history was compacted"))
+  @Test("a read-only transaction that a compaction overtakes starts again, but not for ever")
+  func compactedRead() throws {
+    compactBeforeReads(times: 2)
+    #expect(itemCount(try client.run([all])) == 6)
+    compactBeforeReads(times: 10)
+    #expect(try client.run([all]).hasPrefix("error aborted: history was compacted"))
+    #expect(itemCount(try client.run(all)) == 6, "a range alone is read from one view")
   }
 
   @Test("a write whose ranges cannot be read any more is reported as applied, and not repeated")
   func compactedWrite() throws {
-    compactBeforePages(times: 1)
+    compactBeforeReads(times: 1)
     #expect(
       try client.run([marker, all])
         .hasPrefix("error unknown: the request was applied at revision 8 (succeeded: true)"))
     #expect(try client.port.store.read([bytes("z")]).items.map(\.version) == [1])
   }
 
-  @Test("no further page is read after the client has left", arguments: [true, false])
-  func cancelled(inTransaction: Bool) throws {
-    var reads = 0
-    client.port.beforeRequest = { [unowned client] request in
-      guard case .read = request else { return }
-      reads += 1
-      client.cancel()
-    }
-    try client.run(inTransaction ? .transaction([all]) : all)
-    #expect(reads == 1)
+  @Test("no further range is read after the client has left")
+  func cancelled() throws {
+    client.port.offloaded = []
+    try client.run(Array(repeating: all, count: Limits.rangesAtOnce + 1))
+    client.cancel()
+    try #require(client.port.offloaded?.count == 1)
+    let job = client.port.offloaded?.removeFirst()
+    job?()
+    #expect(client.port.offloaded?.isEmpty == true)
   }
 
   @Test("the ranges of a transaction share a limit, which a sorted range with a limit stays within")

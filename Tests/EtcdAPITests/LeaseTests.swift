@@ -35,7 +35,7 @@ struct LeaseTests {
     #expect(
       client.ask("/lease/timetolive", #"{"ID":9,"keys":true}"#)
         == json(
-          #"{"header":{"revision":"5"},"ID":"9","TTL":"30","grantedTTL":"30","keys":[<a>,<c>]}"#))
+          #"{"header":{"revision":"5"},"ID":"9","TTL":"29","grantedTTL":"30","keys":[<a>,<c>]}"#))
     let watch = client.follow("{\"create_request\":{\"key\":<a>,\"range_end\":<z>}}")
     #expect(client.ask("/lease/revoke", #"{"ID":9}"#) == #"{"header":{"revision":"6"}}"#)
     #expect(

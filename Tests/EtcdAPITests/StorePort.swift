@@ -25,7 +25,34 @@ final class StorePort: CallPort, EtcdPort {
   let cluster: ClusterID? = ClusterID(7, epoch: 1)
   var oldestRevision: Revision { store.oldestRevision }
   let isEncrypted = false
-  var keyHash: UInt64 { store.keyHash }
+  /// Runs before the API takes a view: the place for what other clients do meanwhile.
+  var beforeView: () -> Void = {}
+  /// Work for another thread waits here while this is not nil.
+  var offloaded: [() -> Void]?
+  var remarks: [String] = []
+  var snapshotChunks: [[UInt8]] = []
+  private(set) var snapshotsSent = 0
+
+  var view: StoreView {
+    beforeView()
+    return store.view()
+  }
+
+  func offload<Value: Sendable>(
+    _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
+  ) {
+    if offloaded == nil { completion(work()) } else { offloaded?.append { completion(work()) } }
+  }
+
+  private struct Chunks: SnapshotContent {
+    let estimatedSize = 0
+    var rest: ArraySlice<[UInt8]>
+
+    mutating func next() -> [UInt8]? { rest.popFirst() }
+  }
+
+  func snapshot() -> (any SnapshotContent)? { Chunks(rest: snapshotChunks[...]) }
+  func didSendSnapshot() { snapshotsSent += 1 }
 
   var stamp: ReplyStamp {
     ReplyStamp(
@@ -33,11 +60,13 @@ final class StorePort: CallPort, EtcdPort {
   }
 
   var ownStatus: NodeStatus {
-    NodeStatus(
+    var status = NodeStatus(
       id: NodeID(1), pid: 1, clientAddress: "127.0.0.1:1", peerAddress: "127.0.0.1:2",
       role: .leader, term: Term(2), lastIndex: store.appliedIndex, commitIndex: store.appliedIndex,
       appliedIndex: store.appliedIndex, snapshotIndex: .zero, stateHash: store.stateHash,
       revision: store.revision, keys: 0, diskBytes: 0, reachable: true)
+    status.remarks = remarks
+    return status
   }
 
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
@@ -84,8 +113,8 @@ final class StorePort: CallPort, EtcdPort {
 }
 
 extension EtcdServer {
-  convenience init(on loop: any EventLoop, port: StorePort) {
+  convenience init(on loop: any EventLoop, port: StorePort, settings: EtcdSettings = .init()) {
     let services = Services(port: port, environment: EventLoopEnvironment(loop))
-    self.init(on: loop, port: port, services: services)
+    self.init(on: loop, port: port, services: services, settings: settings)
   }
 }

@@ -16,14 +16,22 @@ final class Wire {
   private let far: EmbeddedChannel
   private var lastStream = -1
 
-  init() throws {
-    server = EtcdServer(on: loop, port: port)
+  private var decoders: [HTTP2StreamID: MessageDecoder] = [:]
+  /// Whether the server has told the client to go away.
+  private(set) var isDismissed = false
+  private(set) var resets: [HTTP2StreamID] = []
+
+  init(_ settings: EtcdSettings = EtcdSettings()) throws {
+    server = EtcdServer(on: loop, port: port, settings: settings)
     near = EmbeddedChannel(loop: loop)
     far = EmbeddedChannel(loop: loop)
     for channel in [near, far] {
       try channel.connect(to: SocketAddress(unixDomainSocketPath: "/client")).wait()
     }
-    try near.pipeline.syncOperations.addHandler(NIOHTTP2Handler(mode: .client))
+    var client = NIOHTTP2Handler.ConnectionConfiguration()
+    client.controlFrameRateLimit.maximumCount = 100_000
+    try near.pipeline.syncOperations.addHandler(
+      NIOHTTP2Handler(mode: .client, connectionConfiguration: client))
     try server.serve(far)
     try carry()
   }
@@ -35,7 +43,7 @@ final class Wire {
     var isQuiet = false
     while !isQuiet {
       isQuiet = true
-      loop.run()
+      loop.advanceTime(by: .microseconds(100))
       while case .byteBuffer(let bytes)? = try near.readOutbound(as: IOData.self) {
         try far.writeInbound(bytes)
         isQuiet = false
@@ -72,19 +80,29 @@ final class Wire {
     return id
   }
 
-  func send(_ message: [UInt8], on id: HTTP2StreamID, isLast: Bool = true) {
-    var bytes = ByteBuffer(bytes: [0])
+  func send(
+    _ message: [UInt8], on id: HTTP2StreamID, isLast: Bool = true, isCompressed: Bool = false
+  ) {
+    var bytes = ByteBuffer(bytes: [isCompressed ? 1 : 0])
     bytes.writeInteger(UInt32(message.count))
     bytes.writeBytes(message)
     let data = HTTP2Frame.FramePayload.data(.init(data: .byteBuffer(bytes), endStream: isLast))
     near.writeAndFlush(HTTP2Frame(streamID: id, payload: data), promise: nil)
   }
 
+  /// Lets the server send more than the initial 64 KiB, on the connection or on a stream.
+  func allow(_ bytes: Int, on id: HTTP2StreamID = .rootStream) {
+    write(.windowUpdate(windowSizeIncrement: bytes), on: id)
+  }
+
+  func write(_ payload: HTTP2Frame.FramePayload, on id: HTTP2StreamID = .rootStream) {
+    near.writeAndFlush(HTTP2Frame(streamID: id, payload: payload), promise: nil)
+  }
+
   /// What has come since the last time, by stream.
   func hear() throws -> [HTTP2StreamID: Answer] {
     try carry()
     var answers: [HTTP2StreamID: Answer] = [:]
-    var decoders: [HTTP2StreamID: MessageDecoder] = [:]
     while let frame = try near.readInbound(as: HTTP2Frame.self) {
       switch frame.payload {
       case .headers(let head):
@@ -97,9 +115,12 @@ final class Wire {
       case .data(let part):
         guard case .byteBuffer(let bytes) = part.data else { continue }
         decoders[frame.streamID, default: MessageDecoder()].add(bytes)
+        decoders[frame.streamID]?.limit = .max
         while let message = try decoders[frame.streamID]?.next() {
           answers[frame.streamID, default: Answer()].messages.append(Array(message))
         }
+      case .goAway: isDismissed = true
+      case .rstStream: resets.append(frame.streamID)
       case _: continue
       }
     }

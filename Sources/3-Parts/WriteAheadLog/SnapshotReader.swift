@@ -10,7 +10,7 @@ public struct SnapshotReader<Files: FileSystem> {
   public let path: String
   /// What the snapshot is of.
   public let descriptor: SnapshotDescriptor
-  /// Length of the file in bytes.
+  /// Length of the file in bytes, without what etcd's Snapshot call appends.
   public let size: Int
   private let header: [UInt8]
   private let body: Int
@@ -28,20 +28,32 @@ public struct SnapshotReader<Files: FileSystem> {
   /// Opens the file and reads its header, in either of its places. Throws `.damaged`, naming the
   /// offset, when both are damaged.
   public init(_ files: Files, path: String) throws(LogFault) {
+    let length: Int
     do {
       file = try files.open(path)
-      size = try file.size()
+      length = try file.size()
     } catch {
       throw LogFault(error)
     }
     self.path = path
-    let (found, bytes) = try SnapshotHeader.find(in: file, size: size, path: path)
+    let (found, bytes) = try SnapshotHeader.find(in: file, size: length, path: path)
+    size = Self.unpaddedSize(of: file, length: length, header: bytes)
     header = bytes
     descriptor = found
     body = header.count
     offset = body
     seed = Checksum.crc32c(header)
     checksum = seed
+  }
+
+  /// etcdctl accepts a snapshot only if it is padded to 512 bytes and followed by a SHA-256.
+  private static func unpaddedSize(of file: Files.File, length: Int, header: [UInt8]) -> Int {
+    let (block, digest) = (512, 32)
+    let start = length - digest - (header.count + block - 1) / block * block
+    guard length % block == digest, start > 0,
+      (try? file.read(header.count, at: start)) == header
+    else { return length }
+    return start + header.count
   }
 
   /// The next chunk of raw bytes, nil after the last one. Throws `.damaged` with the offset of what

@@ -14,12 +14,9 @@ public struct SnapshotWriter<Files: FileSystem> {
   private let directory: String
   private let partial: String
   private var pending: [UInt8] = []
-  private var offset: Int
+  private var framer: SnapshotFramer
   private let unsynced: Int
   private var synced = 0
-  private var checksum: UInt32
-  private var totals = SnapshotTotals()
-  private var packing = PackingPace()
 
   /// - Parameter isAlone: nothing else uses the disk, so each sync may cover more bytes.
   /// - Parameter name: of a file that is no part of a data directory; it is made in `files` itself.
@@ -35,20 +32,18 @@ public struct SnapshotWriter<Files: FileSystem> {
     path = name ?? SnapshotFormat.path(descriptor.position)
     directory = name == nil ? OnDiskFormat.snapshotDirectory : ""
     partial = path + ".partial"
-    let header = SnapshotFormat.header(descriptor)
-    offset = header.count
-    checksum = Checksum.crc32c(header)
+    framer = SnapshotFramer(descriptor)
     do {
       try files.discard(partial)
       file = try files.create(partial)
-      try file.write(header[...], at: 0)
+      try file.write(framer.header[...], at: 0)
     } catch {
       throw Self.abandon(files, partial, error)
     }
   }
 
   /// Raw bytes written so far.
-  public var rawBytes: UInt64 { totals.rawBytes + UInt64(pending.count) }
+  public var rawBytes: UInt64 { framer.totals.rawBytes + UInt64(pending.count) }
 
   /// Appends raw bytes of the state, as many as the caller has at hand.
   public mutating func append(_ bytes: Bytes) throws(LogFault) {
@@ -68,11 +63,7 @@ public struct SnapshotWriter<Files: FileSystem> {
   /// Syncs the file and gives it its name, durably. Hand the result to `WriteAheadLog.adopt`.
   public mutating func finish() throws(LogFault) -> SnapshotFile {
     if !pending.isEmpty { try writePending() }
-    let trailer = SnapshotFormat.trailer(totals, previous: checksum)
-    let ending =
-      trailer
-      + SnapshotFormat.tail(
-        after: offset + trailer.count, header: SnapshotFormat.header(descriptor))
+    let (offset, ending) = (framer.size, framer.ending)
     do {
       try file.write(ending[...], at: offset)
       try file.sync()
@@ -94,27 +85,21 @@ public struct SnapshotWriter<Files: FileSystem> {
   }
 
   private mutating func writeChunk(_ raw: Bytes) throws(LogFault) {
-    let isTried = packing.isDue()
-    let chunk = SnapshotFormat.chunk(raw, previous: checksum, effort: isTried ? .full : .least)
-    if isTried {
-      packing.wasTried(shrank: chunk.bytes.count <= PackingPace.room(for: raw.count))
-    }
+    let offset = framer.size
+    let chunk = framer.chunk(raw)
     do {
-      try file.write(chunk.bytes[...], at: offset)
+      try file.write(chunk[...], at: offset)
     } catch {
       throw Self.abandon(files, partial, error)
     }
-    totals.count(raw)
-    offset += chunk.bytes.count
     try syncNowAndThen()
-    checksum = chunk.checksum
   }
 
   // One sync of the whole file at the end would fill the disk's queue, and the log's syncs would
   // wait.
   private mutating func syncNowAndThen() throws(LogFault) {
-    guard offset - synced >= unsynced else { return }
-    synced = offset
+    guard framer.size - synced >= unsynced else { return }
+    synced = framer.size
     do {
       try file.sync()
     } catch {

@@ -1,4 +1,5 @@
 package import ClientProtocol
+package import KeyValueStore
 package import RaftTypes
 
 /// What etcd's API needs from the node beside `Services`.
@@ -15,6 +16,40 @@ package protocol EtcdPort: AnyObject {
   var leader: NodeID? { get }
   /// Whether clients are served over TLS alone.
   var isEncrypted: Bool { get }
-  /// Equal on all nodes that have the same versions of the same keys.
-  var keyHash: UInt64 { get }
+  /// The node's state, at least as new as its last response. It checks no permission: a request
+  /// through `Services` must have done that.
+  var view: StoreView { get }
+
+  /// Runs `work` on another thread, and then `completion` where the server runs.
+  func offload<Value: Sendable>(
+    _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void)
+  /// The node's state as a snapshot file; nil if the state cannot be trusted.
+  func snapshot() -> (any SnapshotContent)?
+  /// A client has been sent a whole snapshot.
+  func didSendSnapshot()
+}
+
+/// The bytes of a snapshot file, made as they are read.
+package protocol SnapshotContent: Sendable {
+  /// The length before compression.
+  var estimatedSize: Int { get }
+  /// The next bytes; nil at the end. It takes a millisecond, so call it on another thread.
+  mutating func next() -> [UInt8]?
+}
+
+/// What an operator can configure.
+package struct EtcdSettings: Sendable {
+  /// A request must fit into a log entry, together with the values that `ignore_value` keeps.
+  package static let requestRange = Limits.configuredRequestBytes
+  package static let progressRange = Limits.configuredProgress
+
+  /// The longest write, in bytes.
+  package var requestBytes = Limits.requestBytes
+  /// The interval of progress notifications, in milliseconds.
+  package var progress = Limits.progress
+
+  package init() {}
+
+  /// The longest gRPC message: as in etcd, some 512 KiB more than a request.
+  var messageBytes: Int { requestBytes + Limits.messageBytes - Limits.requestBytes }
 }

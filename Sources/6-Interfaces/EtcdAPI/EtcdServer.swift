@@ -12,15 +12,34 @@ internal import RaftTypes
 package final class EtcdServer {
   let node: any EtcdPort
   let services: Services
+  let settings: EtcdSettings
   private let loop: any EventLoop
   /// See `Limits.transactionResponseBytes`; tests choose less.
   var transactionResponseBytes = Limits.transactionResponseBytes
   var connections: [ObjectIdentifier: GRPCConnection] = [:]
   /// See `Limits.unfinishedBytes`.
   var unfinishedBytes = 0
+  /// See `Limits.nodeUnsentBytes`.
+  var unsentBytes = 0
+  let calls = Admission(capacity: Limits.runningBytes)
+  let responses = Admission(capacity: Limits.nodeResponseBytes)
+  let documents = Admission(capacity: Limits.nodeDocumentBytes)
+  let chunks: ChunkScheduler
+  /// In the order of `Methods.all`.
+  package let statistics = Methods.all.map(MethodStatistics.init)
+  /// Of gRPC messages, since the start.
+  package internal(set) var receivedBytes: UInt64 = 0
+  package internal(set) var sentBytes: UInt64 = 0
+  /// The version of etcd whose API this is.
+  package static let emulatedVersion = Limits.version
 
   /// - Parameter services: of the same node as `port`, on `loop`.
-  package init(on loop: any EventLoop, port: any EtcdPort, services: Services) {
+  package init(
+    on loop: any EventLoop, port: any EtcdPort, services: Services,
+    settings: EtcdSettings = EtcdSettings()
+  ) {
+    self.settings = settings
+    chunks = ChunkScheduler(loop)
     self.loop = loop
     self.services = services
     node = port
@@ -65,7 +84,10 @@ package final class EtcdServer {
       HTTP2Setting(parameter: .maxConcurrentStreams, value: Limits.streams),
       HTTP2Setting(parameter: .initialWindowSize, value: Limits.streamWindow),
     ]
-    connection.controlFrameRateLimit.maximumCount = Limits.controlFrames
+    // A fixed rate cannot tell a busy client from a flood: `GRPCConnection` counts pings itself.
+    connection.controlFrameRateLimit.maximumCount = Limits.streams
+    connection.controlFrameRateLimit.windowLength = .microseconds(100)
+    connection.maximumBufferedControlFrames = Limits.controlFrames
     // They guard who passes requests on as HTTP/1.1. Here a few fields are compared, and messages
     // carry their own lengths.
     connection.headerBlockValidation = .disabled
@@ -86,12 +108,12 @@ package final class EtcdServer {
   func open(
     _ path: String, timeout: UInt32?, _ credential: Credential? = nil, to output: any CallOutput
   ) throws(Status) -> OpenCall {
-    guard let method = Methods.byPath[path] else {
+    guard let index = Methods.indexByPath[path] else {
       throw Status(.unimplemented, "unknown service or method \(path)")
     }
-    guard services.pendingCalls < Limits.inFlight else { throw .tooManyRequests }
     let timeout = timeout.map { TimeSpan.milliseconds(UInt64($0)) }
-    return OpenCall(method, on: self, timeout: timeout, credential, to: output)
+    return OpenCall(
+      Methods.all[index], statistics[index], on: self, timeout: timeout, credential, to: output)
   }
 
   /// Begins a call that came as JSON.
@@ -100,9 +122,10 @@ package final class EtcdServer {
     -> DocumentCall?
   {
     guard let method = Methods.byPlace[place] else { return nil }
-    let call = DocumentCall(method)
+    let call = DocumentCall(method, on: self)
     call.begin(body) { output throws(Status) in
-      try self.open(method.path, timeout: nil, credential, to: output)
+      guard self.services.pendingCalls < Limits.inFlight else { throw .tooManyRequests }
+      return try self.open(method.path, timeout: nil, credential, to: output)
     }
     return call
   }

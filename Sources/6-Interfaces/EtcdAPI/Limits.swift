@@ -3,16 +3,20 @@ internal import Determinism
 
 /// What the API accepts and holds at most; etcd's own figures where it has one.
 enum Limits {
-  /// Longest message of a client: etcd's 1.5 MiB for a request, and 512 KiB around it.
+  /// Longest message of a client by default:
+  /// etcd's 1.5 MiB for a request, and 512 KiB around it.
   static let messageBytes = 2 << 20
-  /// Longest command: the largest value, in a transaction that compares, puts and reads the longest
+  /// Longest command by default: the largest value,
+  /// in a transaction that compares, puts and reads the longest
   /// key, as Kubernetes writes.
   static let requestBytes = SizeLimits.valueBytes + 4 * SizeLimits.keyBytes
+  static let configuredRequestBytes = 1 << 10...8 << 20
   /// Comparisons, and steps of a branch; a nested transaction has what the outer one leaves.
   static let transactionSteps = SizeLimits.transactionOperations
   /// Comparisons and steps at all levels together: what a log entry can hold.
   static let commandSteps = 1024
-  /// A request together with the values that `ignore_value` keeps: as large as a body of /v1.
+  /// A request together with the values that `ignore_value` keeps: as large as a body of /v1, or
+  /// as the configured request size.
   static let resolvedRequestBytes = 4 << 20
   /// A kept value up to this size is guarded by its content, so that clients that keep the same
   /// value do not conflict. A longer one would double the log entry, and is guarded by revision.
@@ -20,15 +24,32 @@ enum Limits {
   /// Attempts of a transaction whose guards fail. Each conflict means that another client's write
   /// succeeded, so this many competing clients all get through.
   static let writeAttempts = 32
-  /// Attempts of a read of the latest revision that a compaction overtakes between two pages.
+  /// Attempts of a read-only transaction whose revision is compacted before its ranges are read.
   static let readAttempts = 3
   /// Longest response to a range: what gRPC clients can receive, less room for the header.
   static let responseBytes = Int(Int32.max) - 1024
   /// What one transaction may read beside the store's result. Its ranges may overlap, so the size
   /// of the store is no bound. Enough for `transactionSteps` values of the largest size.
   static let transactionResponseBytes = 256 << 20
-  /// Bytes of a key in a response beside name and value, at most: four numbers, lengths and tags.
-  static let itemOverhead = 64
+  /// A response with stored keys up to this size is encoded at once, without reserving memory.
+  static let smallResponseBytes = 32 << 10
+  /// A longer response is encoded and sent in chunks of this size, one at a time for each stream.
+  static let chunkBytes = 256 << 10
+  /// Bytes of chunks, of all streams together, before the event loop turns to its other work.
+  static let chunkBytesAtOnce = 1 << 20
+  /// Memory that large responses may reserve, on one connection and on all. Others wait.
+  static let connectionResponseBytes = 32 << 20
+  static let nodeResponseBytes = 256 << 20
+  /// The same for JSON documents, which are built whole.
+  static let nodeDocumentBytes = 256 << 20
+  /// A client that takes nothing of a large response for so long loses it.
+  static let secondsUntilStalled = 60
+  /// Keys and values in one message of `RangeStream`; clients accept 4 MiB by default.
+  static let rangeStreamBytes = 1 << 20
+  /// Ranges of one request that are read on the event loop, if each of them is short.
+  static let rangesAtOnce = 16
+  /// A sorted range with a limit holds twice that many keys between two sorts, and at least this.
+  static let sortedAtOnce: Int64 = 1024
   /// Transactions inside one another: what the log's form takes, less one in which the others stand
   /// when a put keeps a value.
   static let nesting = 7
@@ -39,10 +60,21 @@ enum Limits {
   static let queuedWatches = 100_000
   /// Streams of one connection. Kubernetes has hundreds, a proxy in front of it thousands.
   static let streams = 10_000
-  /// Calls of all clients that wait for the node.
+  /// Calls of all clients that wait for the node; with more, a JSON call is rejected.
   static let inFlight = 5000
-  /// Bytes of answers that a client has not taken; with more it gets no further ones.
-  static let unsentBytes = 64 << 20
+  /// Request bytes of all gRPC calls in progress, half of what a leader keeps uncommitted. Each
+  /// counts at least `callBytes`, which admits 4,096. Others wait.
+  static let runningBytes = 32 << 20
+  static let callBytes = 8 << 10
+  /// With so many bytes of waiting requests, a connection's flow-control window stays closed.
+  static let waitingBytes = 1 << 20
+  /// With so many bytes of responses that its client has not taken, a connection's calls wait; the
+  /// lower limit applies while all connections together exceed `nodeUnsentBytes`.
+  static let unsentBytes = 16 << 20
+  static let scarceUnsentBytes = 256 << 10
+  static let nodeUnsentBytes = 256 << 20
+  /// Responses that the client of one stream has not taken; with more, its next request fails.
+  static let streamUnsentBytes = 64 << 20
   /// What a message that waits to be sent takes beside its bytes.
   static let unsentOverhead = 512
   /// Bytes of requests that are not whole yet, of all clients.
@@ -50,14 +82,21 @@ enum Limits {
   /// Bytes that a client may send ahead, on one stream and on all: a whole message must fit.
   static let streamWindow = 4 << 20
   static let connectionWindow = 16 << 20
-  /// Frames of the connection itself in half a minute. grpc-go sends a ping with nearly every
-  /// message that it gets, to measure the network.
-  static let controlFrames = 100_000
+  /// grpc-go sends a ping with nearly every message that it receives, to measure the network. So
+  /// each call and each message allows one, and each second so many more; at most `savedPings`.
+  static let pingsPerSecond = 100
+  static let savedPings = 2 * streams
+  /// Headers and other frames without flow control that may wait for the socket.
+  static let controlFrames = 10 * streams
+  /// Cancelled calls in half a minute.
   static let resets = 100_000
   /// A response to a watch that permits it is split behind so many bytes.
   static let fragmentBytes = 2 << 20
   /// How often a watch hears of its progress, in milliseconds: as Kubernetes asks of etcd.
   static let progress: UInt32 = 5000
+  static let configuredProgress: ClosedRange<UInt32> = 100...3_600_000
+  /// How often `Health/Watch` looks for a change.
+  static let healthInterval = TimeSpan.milliseconds(250)
   /// Longest time of a lease, in seconds.
   static let leaseSeconds: Int64 = 9_000_000_000
   /// A lease that the lock and election services make by themselves, in seconds.

@@ -1,7 +1,7 @@
 /// Which module stands where, as the folders say.
 enum Floors {
   /// C modules of the ground floor, each wrapped by one module and seen by no other.
-  static let shims: Set<String> = ["CLZ4", "CChecksum", "CPrefetch", "CProcess", "CHeap"]
+  static let shims: Set<String> = ["CLZ4", "CZlib", "CChecksum", "CPrefetch", "CProcess", "CHeap"]
 
   private static let floors: [String: Int] = {
     let rooms = SourceTree.house.files.compactMap(\.room).filter { !shims.contains($0.module) }

@@ -7,6 +7,7 @@ internal import RaftTypes
 struct CallContext {
   let server: EtcdServer
   let request: RequestContext
+  let output: any CallOutput
 
   var node: any EtcdPort { server.node }
 
@@ -18,14 +19,14 @@ struct CallContext {
 
   /// Applies a write.
   func write(
-    _ operation: Command.Operation, byteLimit: Int = Limits.requestBytes,
+    _ operation: Command.Operation, byteLimit: Int? = nil,
     _ completion: @escaping (Result<(CommandResult, Header), Status>) -> Void
   ) {
     let call: ClientRequest
     do throws(ClientError) { call = try request.services.encode(operation) } catch {
       return completion(.failure(Status(error)))
     }
-    if case .write(let bytes) = call, bytes.count > byteLimit {
+    if case .write(let bytes) = call, bytes.count > byteLimit ?? server.settings.requestBytes {
       return completion(.failure(.tooLarge))
     }
     submit(call) { reply in
@@ -48,6 +49,32 @@ struct CallContext {
     guard node.stamp.index < request.stamp.index else { return body() }
     request.services.synchronize(timeout: request.timeout) { _ in
       if !request.isEnded { body() }
+    }
+  }
+
+  /// Runs `work` on another thread, and then `completion` unless the call has ended.
+  func offload<Value: Sendable>(
+    _ work: @escaping @Sendable () -> Value, completion: @escaping (Value) -> Void
+  ) {
+    node.offload(work) { if !request.isEnded { completion($0) } }
+  }
+
+  /// Runs `body` once there is memory for a large response that holds `bytes` beside its chunks.
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void) {
+    output.reserve(bytes + 2 * Limits.chunkBytes, body)
+  }
+
+  /// Sends the only response, which may have splices, and ends the call.
+  func respond(_ message: FieldWriter) {
+    guard message.size > Limits.smallResponseBytes, !message.splices.isEmpty else {
+      return output.finish(.success(MessageEncoder.bytes(of: message)))
+    }
+    guard message.size <= Limits.responseBytes else {
+      return output.end(.responseTooLarge(Limits.responseBytes))
+    }
+    reserve(0) {
+      output.send(message, taken: nil)
+      output.end(.ok)
     }
   }
 

@@ -2,6 +2,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
+internal import NIOCore
 
 /// One call, over gRPC or as JSON. It authenticates the client, passes the messages to the method,
 /// and ends the request's context when either side ends the call.
@@ -13,14 +14,19 @@ final class OpenCall: CallOutput {
   /// What arrives during authentication.
   private var backlog: [Bytes] = []
   private var hasInputEnded = false
+  private let statistics: MethodStatistics
+  private let began = NIODeadline.now()
 
   /// - Parameter timeout: the client's deadline, if it has one.
   init(
-    _ method: Method, on server: EtcdServer, timeout: TimeSpan?, _ credential: Credential?,
+    _ method: Method, _ statistics: MethodStatistics, on server: EtcdServer, timeout: TimeSpan?,
+    _ credential: Credential?,
     to output: any CallOutput
   ) {
     self.method = method
     self.output = output
+    self.statistics = statistics
+    statistics.start()
     let isWanted = { self.output != nil }
     server.services.authenticate(
       credential, as: method.access, action: method.path, isWanted: isWanted
@@ -45,7 +51,7 @@ final class OpenCall: CallOutput {
       timeout: isLongLived ? Limits.timeout : min(timeout ?? Limits.timeout, Limits.timeoutMost))
     if let timeout, !isLongLived { context.limitDuration(to: timeout) }
     self.context = context
-    handler = method.begin(CallContext(server: server, request: context), self)
+    handler = method.begin(CallContext(server: server, request: context, output: self), self)
     let messages = backlog
     backlog = []
     for message in messages { handler?.receive(message) }
@@ -64,16 +70,23 @@ final class OpenCall: CallOutput {
   }
 
   /// The client has cancelled the call, or is gone.
-  func stop() {
+  func stop() { close(.cancelled) }
+
+  private func close(_ code: Status.Code) {
+    if output != nil { statistics.finish(code, after: method.answersOnce ? .now() - began : nil) }
     (output, handler, backlog) = (nil, nil, [])
     context.take()?.end()
   }
 
   func send(_ message: [UInt8], taken: (() -> Void)?) { output?.send(message, taken: taken) }
 
+  func send(_ message: FieldWriter, taken: (() -> Void)?) { output?.send(message, taken: taken) }
+
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void) { output?.reserve(bytes, body) }
+
   func end(_ status: Status) {
     let output = output
-    stop()
+    close(status.code)
     output?.end(status)
   }
 }
@@ -88,6 +101,11 @@ protocol CallHandler: AnyObject {
 protocol CallOutput: AnyObject {
   /// - Parameter taken: called when the client has room for more.
   func send(_ message: [UInt8], taken: (() -> Void)?)
+  /// The same for a message that may have splices.
+  func send(_ message: FieldWriter, taken: (() -> Void)?)
+  /// Runs `body` once the call may hold so many bytes until its responses have left; never if the
+  /// call ends first. Only a call's first reservation counts, so that it never waits for itself.
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void)
   /// Nothing is sent after it.
   func end(_ status: Status)
 }

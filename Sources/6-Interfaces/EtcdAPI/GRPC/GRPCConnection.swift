@@ -16,7 +16,18 @@ final class GRPCConnection: ChannelInboundHandler {
   private var isMarked = false
   private var isDraining = false
   private var received = 0
-  private var unsent = 0
+  /// Complete requests that wait for the client to take earlier responses.
+  private var blocked = CircularBuffer<HTTP2StreamID>()
+  private var pings = Limits.pingsPerSecond
+  let responses = Admission(capacity: Limits.connectionResponseBytes)
+  /// Of complete requests that have not started. They close the window, so the client waits too.
+  var waitingBytes = 0 {
+    didSet { if waitingBytes < oldValue { openWindow() } }
+  }
+  /// Of the responses to single calls that the client has not taken.
+  var unsentBytes = 0 {
+    didSet { server.unsentBytes += unsentBytes - oldValue }
+  }
   /// Seconds since the client was heard.
   private var silence = 0
 
@@ -47,7 +58,7 @@ final class GRPCConnection: ChannelInboundHandler {
     server.connections[ObjectIdentifier(self)] = nil
     let open = streams.values
     streams = [:]
-    for stream in open { stream.stop() }
+    for stream in open { stream.remove() }
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -59,7 +70,7 @@ final class GRPCConnection: ChannelInboundHandler {
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     // Each call brings several events, and a cast that fails is slow.
     if type(of: event) == StreamClosedEvent.self, let closed = event as? StreamClosedEvent {
-      streams.removeValue(forKey: closed.streamID)?.stop()
+      remove(closed.streamID)
       if isDraining, streams.isEmpty { context.close(promise: nil) }
     }
   }
@@ -74,12 +85,11 @@ final class GRPCConnection: ChannelInboundHandler {
     case .data(let part):
       guard case .byteBuffer(let bytes) = part.data else { return }
       received += bytes.readableBytes
-      if received > Limits.connectionWindow / 2 {
-        admit(received, on: .rootStream)
-        received = 0
-      }
+      server.receivedBytes += UInt64(bytes.readableBytes)
       streams[frame.streamID]?.receive(bytes, isLast: part.endStream)
-    case .rstStream: streams.removeValue(forKey: frame.streamID)?.stop()
+      openWindow()
+    case .rstStream: remove(frame.streamID)
+    case .ping(_, ack: false), .settings(.settings), .priority: countPing()
     case _: break
     }
   }
@@ -87,14 +97,14 @@ final class GRPCConnection: ChannelInboundHandler {
   private func open(_ id: HTTP2StreamID, _ head: GRPCRequestHead, isLast: Bool) {
     guard head.isPost else { return refuse(id, status: "405") }
     guard head.isGRPC else { return refuse(id, status: "415") }
-    let stream = GRPCStream(id, on: self, needsLeader: head.needsLeader)
+    let stream = GRPCStream(id, on: self, head)
+    allowPing()
     streams[id] = stream
     do throws(Status) {
-      if let coding = head.coding {
+      if let coding = head.coding, coding != "gzip" {
         throw Status(
           .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(coding)\"")
       }
-      guard !isBackedUp else { throw .tooManyRequests }
       if head.needsLeader, server.node.leader == nil { throw .noLeader }
       stream.begin(
         try server.open(
@@ -109,10 +119,53 @@ final class GRPCConnection: ChannelInboundHandler {
     write(.headers(.init(headers: [":status": status], endStream: true)), on: id)
   }
 
-  // MARK: Writing
+  private func remove(_ id: HTTP2StreamID) {
+    streams.removeValue(forKey: id)?.remove()
+    startBlocked()
+  }
 
-  /// The client asks and does not take the answers.
-  var isBackedUp: Bool { unsent >= Limits.unsentBytes }
+  // MARK: Backpressure
+
+  /// Starts the call of a complete request, unless the client does not take its responses.
+  func start(_ stream: GRPCStream) {
+    guard isBackedUp || !blocked.isEmpty else { return stream.start() }
+    // Cancelled streams stay in the queue until it moves.
+    if blocked.count > 2 * Limits.streams {
+      blocked = CircularBuffer(blocked.filter { streams[$0] != nil })
+    }
+    blocked.append(stream.id)
+  }
+
+  private func startBlocked() {
+    while !blocked.isEmpty, !isBackedUp { streams[blocked.removeFirst()]?.start() }
+  }
+
+  private var isBackedUp: Bool {
+    let isScarce = server.unsentBytes >= Limits.nodeUnsentBytes
+    return unsentBytes >= (isScarce ? Limits.scarceUnsentBytes : Limits.unsentBytes)
+  }
+
+  private func openWindow() {
+    guard received > Limits.connectionWindow / 2, waitingBytes < Limits.waitingBytes else { return }
+    admit(received, on: .rootStream)
+    received = 0
+  }
+
+  private func allowPing(_ count: Int = 1) { pings = min(pings + count, Limits.savedPings) }
+
+  /// Other frames that cost work and belong to no call count too.
+  private func countPing() {
+    pings -= 1
+    guard pings == -1 else { return }
+    let reason = ByteBuffer(string: "too_many_pings")
+    write(
+      .goAway(lastStreamID: .maxID, errorCode: .enhanceYourCalm, opaqueData: reason),
+      on: .rootStream)
+    flush()
+    context?.close(promise: nil)
+  }
+
+  // MARK: Writing
 
   func write(_ payload: HTTP2Frame.FramePayload, on stream: HTTP2StreamID) {
     guard let context else { return }
@@ -122,24 +175,18 @@ final class GRPCConnection: ChannelInboundHandler {
 
   /// - Parameter taken: called when the bytes have left; not when the stream has ended before.
   func write(_ bytes: ByteBuffer, on stream: HTTP2StreamID, taken: (() -> Void)?) {
-    let count = bytes.readableBytes + Limits.unsentOverhead
+    server.sentBytes += UInt64(bytes.readableBytes)
+    // A long message arrives in many frames, and each may prompt a ping.
+    allowPing(1 + bytes.readableBytes >> 14)
     let payload = HTTP2Frame.FramePayload.data(.init(data: .byteBuffer(bytes)))
-    guard let context, count > Self.smallAnswer || taken != nil else {
-      return write(payload, on: stream)
-    }
-    unsent += count
-    let frame = HTTP2Frame(streamID: stream, payload: payload)
+    guard let context, let taken else { return write(payload, on: stream) }
     let promise = context.eventLoop.makePromise(of: Void.self)
-    promise.futureResult.assumeIsolated().whenComplete { result in
-      self.unsent -= count
-      if case .success = result { taken?() }
-    }
-    context.write(wrapOutboundOut(frame), promise: promise)
+    promise.futureResult.assumeIsolated().whenSuccess(taken)
+    context.write(wrapOutboundOut(HTTP2Frame(streamID: stream, payload: payload)), promise: promise)
     mark()
   }
 
-  /// Whose leaving nobody watches.
-  private static let smallAnswer = 16 << 10
+  func flush() { context?.flush() }
 
   /// The client may send so many bytes more.
   func admit(_ count: Int, on stream: HTTP2StreamID) {
@@ -161,6 +208,12 @@ final class GRPCConnection: ChannelInboundHandler {
   /// A second has passed.
   func tick() {
     silence += 1
+    allowPing(Limits.pingsPerSecond)
+    for stream in Array(streams.values) where stream.isStalled() {
+      write(.rstStream(.cancel), on: stream.id)
+      remove(stream.id)
+    }
+    startBlocked()
     if silence == Limits.secondsUntilPing {
       write(.ping(HTTP2PingData(withInteger: 0), ack: false), on: .rootStream)
     }

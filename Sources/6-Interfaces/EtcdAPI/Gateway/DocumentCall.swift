@@ -20,7 +20,16 @@ package final class DocumentCall {
   private var hasAnswered = false
   private var isOver = false
 
-  init(_ method: Method) { self.method = method }
+  private let server: EtcdServer
+  private var responsePermit: Admission.Permit?
+  private var documentPermit: Admission.Permit?
+  /// What came while a large message was being converted on another thread; nil if none is.
+  private var deferred: [() -> Void]?
+
+  init(_ method: Method, on server: EtcdServer) {
+    self.method = method
+    self.server = server
+  }
 
   /// Whether the answer goes on for as long as the client listens.
   package var goesOn: Bool { call?.isLongLived ?? false }
@@ -62,7 +71,9 @@ package final class DocumentCall {
     waiting = nil
     isOver = true
     call?.stop()
-    call = nil
+    (call, pieces, deferred) = (nil, [], nil)
+    if let permit = responsePermit.take() { server.responses.release(permit) }
+    if let permit = documentPermit.take() { server.documents.release(permit) }
   }
 
   private func handOut() {
@@ -81,27 +92,70 @@ package final class DocumentCall {
 
 extension DocumentCall: CallOutput {
   func send(_ message: [UInt8], taken: (() -> Void)?) {
+    send(FieldWriter(encoded: message), taken: taken)
+  }
+
+  func send(_ message: FieldWriter, taken: (() -> Void)?) {
     guard !isOver else { return }
-    var json = JSONWriter(capacity: 2 * message.count + 64)
-    do throws(Status) {
-      if method.answersOnce {
-        try method.answer.write(message[...], to: &json)
-        hasAnswered = true
-        return add(.whole(status: 200, json.bytes[...]))
+    guard deferred == nil else {
+      return deferred?.append { self.send(message, taken: taken) } ?? ()
+    }
+    guard message.size > Limits.chunkBytes else {
+      return add(Self.document(message, of: method), taken: taken)
+    }
+    deferred = []
+    let convert = { [self, method] in
+      server.node.offload {
+        Self.document(message, of: method)
+      } _: { [self] document in
+        guard let later = deferred.take() else { return }
+        add(document, taken: taken)
+        for step in later { step() }
+      }
+    }
+    // A stream waits for each message to be taken, and must not keep others waiting for ever.
+    guard method.answersOnce else { return convert() }
+    let permit = Admission.Permit(weight: 3 * message.size)
+    documentPermit = permit
+    server.documents.acquire(permit, convert)
+  }
+
+  func reserve(_ bytes: Int, _ body: @escaping () -> Void) {
+    guard !isOver else { return }
+    guard responsePermit == nil else { return body() }
+    let permit = Admission.Permit(weight: bytes)
+    responsePermit = permit
+    server.responses.acquire(permit, body)
+  }
+
+  private func add(_ document: Result<Bytes, Status>, taken: (() -> Void)?) {
+    switch document {
+    case .failure(let status): end(status)
+    case .success(let bytes):
+      hasAnswered = true
+      add(method.answersOnce ? .whole(status: 200, bytes) : .line(bytes), taken: taken)
+    }
+  }
+
+  private static func document(_ message: FieldWriter, of method: Method) -> Result<Bytes, Status> {
+    Result { () throws(Status) in
+      let bytes = MessageEncoder.bytes(of: message)[...]
+      var json = JSONWriter(capacity: bytes.count + bytes.count / 2 + 256)
+      guard !method.answersOnce else {
+        try method.answer.write(bytes, to: &json)
+        return json.bytes[...]
       }
       json.beginObject()
       json.name("result")
-      try method.answer.write(message[...], to: &json)
+      try method.answer.write(bytes, to: &json)
       json.endObject()
-      hasAnswered = true
-      add(.line(json.bytes[...] + "\n".utf8), taken: taken)
-    } catch {
-      end(error)
+      return json.bytes[...] + "\n".utf8
     }
   }
 
   func end(_ status: Status) {
     guard !isOver else { return }
+    guard deferred == nil else { return deferred?.append { self.end(status) } ?? () }
     isOver = true
     call = nil
     if method.answersOnce, hasAnswered { return }

@@ -13,6 +13,12 @@ extension MessageForm {
     .init(3, "alarm", .choice(["NONE", "NOSPACE", "CORRUPT"])),
   ])
 
+  static let alarmMember = MessageForm([
+    .init(1, "memberID", .unsigned), .init(2, "alarm", .choice(["NONE", "NOSPACE", "CORRUPT"])),
+  ])
+  static let alarmResponse = answer(.many(2, "alarms", .message { .alarmMember }))
+  static let snapshotResponse = answer(
+    .init(2, "remaining_bytes", .unsigned), .init(3, "blob", .bytes))
   static let statusResponse = answer(
     .init(2, "version", .text), .init(3, "dbSize", .signed), .init(4, "leader", .unsigned),
     .init(5, "raftIndex", .unsigned), .init(6, "raftTerm", .unsigned),

@@ -6,16 +6,39 @@ enum KeyValueService {
   static func range(
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    let job = RangeReader.Job(request: try RangeRequest(message))
-    try RangeReader(job, context, byteLimit: Limits.responseBytes) { result in
-      answer(
-        result.map { range, header in
-          var writer = FieldWriter(capacity: 64 + range.items.responseBytes)
-          writer.write(header)
-          writer.write(range)
-          return writer.bytes
-        })
-    }.start()
+    try context.read(try RangeRequest(message)) { result in
+      switch result {
+      case .failure(let status): answer(.failure(status))
+      case .success((let range, let header)):
+        var writer = FieldWriter()
+        writer.write(header)
+        writer.write(range)
+        context.respond(writer)
+      }
+    }
+  }
+
+  /// The same in several messages, of which only the last has the header, `more` and `count`.
+  static func rangeStream(_ context: CallContext, _ message: Bytes) throws(Status) {
+    func send(_ range: KeySelection, from start: Int, _ header: Header) {
+      var part = range.part(from: start, limit: Limits.rangeStreamBytes)
+      let next = part.keys.endIndex
+      let isLast = next == range.keys.endIndex
+      if isLast { (part.more, part.count) = (range.more, range.count) }
+      var writer = FieldWriter()
+      writer.write(1) {
+        if isLast { $0.write(header) }
+        $0.write(part)
+      }
+      guard !isLast else { return context.respond(writer) }
+      context.reserve(0) { context.output.send(writer) { send(range, from: next, header) } }
+    }
+    try context.read(try RangeRequest(message)) { result in
+      switch result {
+      case .failure(let status): context.output.end(status)
+      case .success((let range, let header)): send(range, from: range.keys.startIndex, header)
+      }
+    }
   }
 
   static func put(
@@ -59,30 +82,33 @@ enum KeyValueService {
     of step: TxnRequest.Step, _ context: CallContext, _ answer: @escaping UnaryCall.Answer
   ) -> TransactionCall {
     TransactionCall(TxnRequest(step), context) { result in
-      answer(
-        result.flatMap { outcome, _, header -> Result<[UInt8], Status> in
-          switch outcome.steps.first {
-          case .put(let previous)?: .success(response(header, .put(previous: previous)))
-          case .deleted(let count, let previous)?:
-            .success(response(header, .deleted(count: count, previous: previous)))
-          case .range?, .transaction?, nil: .failure(.unexpectedResponse)
-          }
-        })
+      guard case .success(let done) = result else { return answer(result.map { _ in [] }) }
+      switch done.result.steps.first {
+      case .put(let previous)?: context.respond(response(done, .put(previous: previous)))
+      case .deleted(let count, let previous)?:
+        context.respond(response(done, .deleted(count: count, previous: previous)))
+      case .range?, .transaction?, nil: answer(.failure(.unexpectedResponse))
+      }
     }
+  }
+
+  private static func response(
+    _ done: TransactionResponse, _ outcome: CommandResult.Outcome
+  ) -> FieldWriter {
+    var writer = FieldWriter(encoded: response(done.header, outcome))
+    guard let previous = done.selections[0] else { return writer }
+    if case .put = outcome { writer.splice(2, previous) } else { writer.splice(3, previous) }
+    return writer
   }
 
   static func transaction(
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     try TransactionCall(try TxnRequest(message), context) { result in
-      answer(
-        result.map { outcome, revision, header in
-          var writer = FieldWriter()
-          writer.write(header)
-          var rendering = TransactionRendering(revision, outcome)
-          rendering.write(outcome, to: &writer)
-          return writer.bytes
-        })
+      switch result {
+      case .failure(let status): answer(.failure(status))
+      case .success(let response): context.respond(response.message)
+      }
     }.start()
   }
 

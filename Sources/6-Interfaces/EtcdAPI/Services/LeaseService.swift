@@ -1,6 +1,7 @@
 internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
+internal import KeyValueStore
 
 /// `etcdserverpb.Lease`.
 enum LeaseService {
@@ -47,58 +48,65 @@ enum LeaseService {
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let request = try LeaseRequest(message)
-    let respond: Completion<LeaseView> = { result in
+    var pages: [[UInt8]] = []
+    func respond(_ result: Result<LeaseView, ClientError>) {
       if case .failure(let error) = result, error.code != .leaseNotFound {
         return answer(.failure(Status(error)))
       }
-      let response = context.response { writer in
-        writer.write(2, request.first)
-        guard case .success(let lease) = result else { return writer.write(3, Int64(-1)) }
-        writer.write(3, lease.left / 1000)
-        writer.write(4, lease.timeToLive / 1000)
-        for key in lease.keys { writer.writeElement(5, key) }
+      guard case .success(let lease) = result else {
+        return answer(
+          .success(
+            context.response {
+              $0.write(2, request.first)
+              $0.write(3, Int64(-1))
+            }))
       }
-      answer(.success(response))
+      var writer = FieldWriter()
+      writer.write(context.header)
+      writer.write(2, request.first)
+      // Some time has passed since the last renewal, and etcd rounds down.
+      writer.write(3, min(lease.left, lease.timeToLive - 1) / 1000)
+      writer.write(4, lease.timeToLive / 1000)
+      for page in pages { writer.splice(page) }
+      context.respond(writer)
     }
-    guard request.second == 0 else { return readKeys(of: request.lease, context, [], respond) }
+    func readKeys(after last: Bytes) {
+      context.submit(.examine(.lease(request.lease, keysAfter: last), .linearizable)) { reply in
+        guard case .found(.lease(let lease, let more)) = reply.body else {
+          return respond(.failure(reply.body.failure))
+        }
+        var page = FieldWriter()
+        for key in lease.keys { page.writeElement(5, key) }
+        pages.append(page.bytes)
+        if more, let last = lease.keys.last {
+          readKeys(after: last)
+        } else {
+          respond(.success(lease))
+        }
+      }
+    }
+    guard request.second == 0 else { return readKeys(after: []) }
     context.request.readTimeToLive(of: request.lease, .linearizable, respond)
   }
 
-  private static func readKeys(
-    of id: LeaseID, _ context: CallContext, _ before: [Bytes],
-    _ completion: @escaping Completion<LeaseView>
-  ) {
-    context.submit(.examine(.lease(id, keysAfter: before.last ?? []), .linearizable)) { reply in
-      guard case .found(.lease(let lease, let more)) = reply.body else {
-        return completion(.failure(reply.body.failure))
-      }
-      let keys = before + lease.keys
-      if more { return readKeys(of: id, context, keys, completion) }
-      completion(
-        .success(LeaseView(id: id, timeToLive: lease.timeToLive, left: lease.left, keys: keys)))
-    }
-  }
-
+  /// As in etcd, the lease that expires first comes first.
   static func leases(
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    gather(context, after: nil, []) { answer($0) }
-  }
-
-  private static func gather(
-    _ context: CallContext, after last: LeaseID?, _ before: [LeaseID],
-    _ answer: @escaping UnaryCall.Answer
-  ) {
-    context.submit(.examine(.leases(after: last), .linearizable)) { reply in
-      guard case .found(.leases(let page, let more)) = reply.body else {
-        return answer(.failure(reply.body.status))
+    // An empty page, for the permission and the consistency.
+    context.submit(.examine(.leases(after: LeaseID(.max)), .linearizable)) { reply in
+      guard case .found = reply.body else { return answer(.failure(reply.body.status)) }
+      context.reserve(0) {
+        let (view, header) = (context.node.view, context.header)
+        context.offload {
+          var writer = FieldWriter()
+          writer.write(header)
+          for lease in view.leasesByExpiry { writer.write(2) { $0.write(1, lease.number) } }
+          return writer
+        } completion: {
+          context.respond($0)
+        }
       }
-      let leases = before + page.map(\.id)
-      if more { return gather(context, after: leases.last, leases, answer) }
-      var writer = FieldWriter()
-      writer.write(context.header(of: reply))
-      for lease in leases { writer.write(2) { $0.write(1, lease.number) } }
-      answer(.success(writer.bytes))
     }
   }
 }

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import KeyValueStore
 internal import RaftTypes
 
 /// `etcdserverpb.Maintenance`.
@@ -20,21 +21,46 @@ enum MaintenanceService {
     writer.write(6, status.term.number)
     writer.write(7, status.appliedIndex.number)
     if context.node.leader == nil { writer.write(8, Status.noLeader.message) }
+    if status.isOutOfSpace, status.role == .leader {
+      writer.write(8, "memberID:\(status.id.number) alarm:NOSPACE ")
+    }
     writer.write(9, bytes)
     writer.write(10, status.standing != .voter)
     writer.write(11, Limits.clusterVersion)
     answer(.success(writer.bytes))
   }
 
-  /// There are no alarms to set: a node that has no room says so to each write, until it has.
+  /// NOSPACE is listed while the leader rejects writes, and clears itself.
   static func alarm(
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    guard try LeaseRequest(message).first != 1 else {
+    let request = try AlarmRequest(message)
+    guard request.action != AlarmRequest.activate else {
       throw Status(
         .unimplemented, "alarms cannot be set: a node without room refuses writes itself")
     }
-    answer(.success(headerAlone(context)))
+    guard request.action == AlarmRequest.list, request.alarm <= AlarmRequest.noSpace else {
+      return answer(.success(context.response()))
+    }
+    func respond(_ leader: NodeStatus?) {
+      let response = context.response { writer in
+        guard let leader, leader.isOutOfSpace else { return }
+        writer.write(2) {
+          $0.write(1, leader.id.number)
+          $0.write(2, Int64(AlarmRequest.noSpace))
+        }
+      }
+      answer(.success(response))
+    }
+    guard let leader = context.node.leader, leader != context.node.stamp.node else {
+      return respond(context.node.ownStatus)
+    }
+    context.submit(.clusterStatus) { reply in
+      guard case .status(let cluster) = reply.body else {
+        return answer(.failure(reply.body.status))
+      }
+      respond(cluster.nodes.first { $0.id == leader })
+    }
   }
 
   /// Old versions are dropped as it goes; nothing is left to do.
@@ -53,24 +79,29 @@ enum MaintenanceService {
     answer(.success(writer.bytes))
   }
 
-  /// Of all versions that are kept, at the newest revision alone, which the answer names.
+  /// Equal on all nodes for the same revision and the same compacted revision.
   static func hashKV(
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
-    let hash = context.node.keyHash
-    var writer = FieldWriter()
-    writer.write(context.header)
-    writer.write(2, (hash ^ hash >> 32) & 0xffff_ffff)
-    let oldest = context.node.oldestRevision
-    writer.write(3, oldest > Revision(1) ? Int64(clamping: oldest.number) : -1)
-    writer.write(4, context.node.stamp.revision.number)
-    answer(.success(writer.bytes))
-  }
-
-  static func snapshot(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    throw Status(.unimplemented, "`kvctl snapshot save` takes a backup of this cluster")
+    let wanted = try LeaseRequest(message).first
+    context.reserve(0) {
+      let view = context.node.view
+      let revision = wanted > 0 ? Revision(UInt64(wanted)) : view.revision
+      do throws(StoreRefusal) { try view.checkRevision(revision) } catch {
+        return answer(.failure(Status(error)))
+      }
+      let (newest, compacted) = (view.revision, view.compacted.number)
+      context.offload {
+        view.historyHash(through: revision)
+      } completion: { hash in
+        let response = context.response(at: newest) { writer in
+          writer.write(2, (hash ^ hash >> 32) & 0xffff_ffff)
+          writer.write(3, compacted > 0 ? Int64(clamping: compacted) : -1)
+          writer.write(4, revision.number)
+        }
+        answer(.success(response))
+      }
+    }
   }
 
   static func moveLeader(
@@ -92,19 +123,21 @@ enum MaintenanceService {
   ) throws(Status) {
     throw Status(.unimplemented, "to downgrade this cluster, see docs/guides/UPGRADING.md")
   }
+}
 
-  /// `grpc.health.v1.Health`: 1 is SERVING.
-  static func health(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    var writer = FieldWriter()
-    writer.write(1, context.node.leader == nil ? UInt64(2) : 1)
-    answer(.success(writer.bytes))
-  }
+private struct AlarmRequest: RequestMessage {
+  static let (list, activate) = (0, 1)
+  static let noSpace = 1
 
-  private static func headerAlone(_ context: CallContext) -> [UInt8] {
-    var writer = FieldWriter()
-    writer.write(context.header)
-    return writer.bytes
+  var action = 0
+  /// 0: every kind.
+  var alarm = 0
+
+  mutating func take(_ field: FieldReader.Field) throws(Status) {
+    switch field.number {
+    case 1: action = try field.choice()
+    case 3: alarm = try field.choice()
+    case _: break
+    }
   }
 }

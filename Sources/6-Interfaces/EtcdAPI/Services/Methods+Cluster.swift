@@ -25,6 +25,7 @@ extension Methods {
       unary: MaintenanceService.status),
     Method(
       "/etcdserverpb.Maintenance/Alarm", at: "/maintenance/alarm", takes: .alarmRequest,
+      answers: .alarmResponse,
       unary: MaintenanceService.alarm),
     Method(
       "/etcdserverpb.Maintenance/Defragment", at: "/maintenance/defragment", for: .root,
@@ -36,15 +37,17 @@ extension Methods {
       "/etcdserverpb.Maintenance/HashKV", at: "/maintenance/hashkv", takes: .hashKVRequest,
       answers: .hashKVResponse, for: .root, unary: MaintenanceService.hashKV),
     Method(
-      "/etcdserverpb.Maintenance/Snapshot", at: "/maintenance/snapshot", for: .root,
-      unary: MaintenanceService.snapshot),
+      "/etcdserverpb.Maintenance/Snapshot", at: "/maintenance/snapshot",
+      answers: .snapshotResponse, for: .root, responses: SnapshotTransfer.begin),
     Method(
       "/etcdserverpb.Maintenance/MoveLeader", at: "/maintenance/transfer-leadership",
       takes: .moveLeaderRequest, unary: MaintenanceService.moveLeader),
     Method(
       "/etcdserverpb.Maintenance/Downgrade", at: "/maintenance/downgrade", for: .root,
       unary: MaintenanceService.downgrade),
-    Method("/grpc.health.v1.Health/Check", for: .anonymous, unary: MaintenanceService.health),
+    Method("/grpc.health.v1.Health/Check", for: .anonymous, unary: HealthService.check),
+    Method(
+      "/grpc.health.v1.Health/Watch", for: .anonymous, waits: true, responses: HealthService.watch),
   ]
 
   static let coordination = [
@@ -68,11 +71,9 @@ extension Methods {
       answers: .leaderResponse, unary: ElectionService.leader),
     Method(
       "/v3electionpb.Election/Observe", at: "/election/observe", takes: .leaderRequest,
-      answers: .leaderResponse
-    ) { context, output in
-      UnaryCall(output) { message throws(Status) in
-        try ElectionService.observe(context, message, to: output)
-      }
-    },
+      answers: .leaderResponse, waits: true,
+      responses: { context, message throws(Status) in
+        try ElectionService.observe(context, message, to: context.output)
+      }),
   ]
 }

@@ -3,7 +3,7 @@ enum Methods {
   static let all =
     keyValue + lease + cluster + maintenance + authentication + coordination
 
-  static let byPath = Dictionary(uniqueKeysWithValues: all.map { ($0.path, $0) })
+  static let indexByPath = Dictionary(uniqueKeysWithValues: zip(all.map(\.path), all.indices))
   static let byPlace = Dictionary(
     uniqueKeysWithValues: all.flatMap { method in method.places.map { ($0, method) } })
 
@@ -11,6 +11,8 @@ enum Methods {
     Method(
       "/etcdserverpb.KV/Range", at: "/kv/range", takes: .rangeRequest, answers: .rangeResponse,
       unary: KeyValueService.range),
+    Method(
+      "/etcdserverpb.KV/RangeStream", takes: .rangeRequest, responses: KeyValueService.rangeStream),
     Method(
       "/etcdserverpb.KV/Put", at: "/kv/put", takes: .putRequest, answers: .putResponse,
       unary: KeyValueService.put),
@@ -24,8 +26,8 @@ enum Methods {
       "/etcdserverpb.KV/Compact", at: "/kv/compaction", takes: .compactionRequest,
       unary: KeyValueService.compact),
     Method(
-      "/etcdserverpb.Watch/Watch", at: "/watch", takes: .watchRequest, answers: .watchResponse
-    ) { WatchStream($0, $1) },
+      "/etcdserverpb.Watch/Watch", at: "/watch", takes: .watchRequest, answers: .watchResponse,
+      stream: { WatchStream($0, $1) }),
   ]
 
   private static let lease = [
@@ -37,8 +39,7 @@ enum Methods {
       unary: LeaseService.revoke),
     Method(
       "/etcdserverpb.Lease/LeaseKeepAlive", at: "/lease/keepalive", takes: .leaseID,
-      answers: .keepAliveResponse
-    ) { KeepAliveStream($0, $1) },
+      answers: .keepAliveResponse, stream: { KeepAliveStream($0, $1) }),
     Method(
       "/etcdserverpb.Lease/LeaseTimeToLive", at: "/lease/timetolive", "/kv/lease/timetolive",
       takes: .timeToLiveRequest, answers: .timeToLiveResponse, unary: LeaseService.timeToLive),

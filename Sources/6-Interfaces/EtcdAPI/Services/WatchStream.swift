@@ -43,7 +43,7 @@ final class WatchStream: CallHandler {
   func inputEnded() {}
 
   func send(_ response: WatchResponse, taken: (() -> Void)? = nil) {
-    output.send(response.bytes, taken: taken)
+    output.send(response.message, taken: taken)
   }
 
   /// The create request of this watch has its response.
@@ -78,7 +78,9 @@ final class WatchStream: CallHandler {
 
   private func create(_ request: WatchCreateRequest) {
     let query: WatchQuery
-    do throws(Status) { query = try request.query() } catch { return reject(error.cancelReason) }
+    do throws(Status) {
+      query = try request.query(progress: context.server.settings.progress)
+    } catch { return reject(error.cancelReason) }
     if request.span.isEmpty { return reject("mvcc: watcher range is empty") }
     if request.start < 0 { return reject(Status.compacted.message) }
     guard request.id == 0 || watchers[request.id] == nil else {

@@ -9,8 +9,8 @@ final class Watcher {
   private weak var stream: WatchStream?
   private let subscription: WatchSubscription
   private var isCreated = false
-  /// Events of a revision whose others are still to come.
-  private var begun: [(revision: Revision, event: KeyEvent)] = []
+  /// Encoded events of a revision whose others are still to come.
+  private var begun: [[UInt8]] = []
 
   init(_ id: Int64, _ request: WatchCreateRequest, _ query: WatchQuery, on stream: WatchStream) {
     self.id = id
@@ -97,17 +97,17 @@ final class Watcher {
   private func tell(
     _ revisions: [RevisionEvents], _ empty: WatchResponse, on stream: WatchStream
   ) {
-    var events = begun
-    begun = []
+    var events: [(revision: Revision, event: KeyEvent)] = []
     for revision in revisions {
       events += revision.events.map { (revision.revision, $0) }
     }
     let isPart = revisions.last?.isPart == true
     if isPart, !request.takesParts {
-      begun = events
+      begun.append(WatchResponse.encoded(events))
       return pull()
     }
     var response = empty
+    swap(&response.earlier, &begun)
     response.header.revision = revisions.last?.revision
     if request.takesParts {
       for part in parts(of: &events) {
@@ -141,7 +141,7 @@ final class Watcher {
 }
 
 extension KeyEvent {
-  fileprivate var size: Int {
+  var size: Int {
     let previous = previous.map { $0.key.count + $0.value.count } ?? 0
     switch kind {
     case .put(let item): return previous + item.key.count + item.value.count

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import KeyValueStore
 
 /// An etcd transaction in the store's terms.
 ///
@@ -17,14 +18,14 @@ struct ResolvedTransaction {
   private var guards: [Comparison] = []
   /// Comparisons and operations, at all levels together.
   private var size = 0
-  private let found: [KeySpan: RangeResult]
+  private let found: [KeySpan: KeySelection]
   private let omitsPrevious: Bool
 
   /// - Parameters:
   ///   - found: the results of the `missingReads` of an earlier translation.
   ///   - omitsPrevious: ignore `prev_kv`.
   init(
-    _ request: TxnRequest, found: [KeySpan: RangeResult] = [:], omitsPrevious: Bool = false
+    _ request: TxnRequest, found: [KeySpan: KeySelection] = [:], omitsPrevious: Bool = false
   ) throws(Status) {
     self.found = found
     self.omitsPrevious = omitsPrevious
@@ -81,7 +82,7 @@ struct ResolvedTransaction {
 
   // MARK: What needs a read
 
-  private mutating func read(_ span: KeySpan, needsValue: Bool) -> RangeResult? {
+  private mutating func read(_ span: KeySpan, needsValue: Bool) -> KeySelection? {
     if let result = found[span] { return result }
     if let known = missingReads.firstIndex(where: { $0.span == span }) {
       if needsValue { missingReads[known].keysOnly = false }
@@ -98,7 +99,7 @@ struct ResolvedTransaction {
     guard let read = read(KeySpan(key: put.key), needsValue: request.keepsValue) else {
       return .put(put)
     }
-    guard let item = read.items.first else {
+    guard let item = read.keys.first?.copy else {
       hasMissingKey = true
       guards.append(.isEmpty(key))
       // The store has no operation that only fails, but no read at revision 0 succeeds.
@@ -123,17 +124,17 @@ struct ResolvedTransaction {
     guard try !request.append(to: &comparisons) else { return }
     let range = try request.span.range()
     guard let read = read(request.span, needsValue: false) else { return }
-    let counterexample = read.items.first { !request.holds(forLease: $0.lease) }
-    if read.items.isEmpty {
+    let counterexample = read.keys.first { !request.holds(forLease: $0.lease) }
+    if read.keys.isEmpty {
       guards.append(.isEmpty(range))
-    } else if let item = counterexample ?? (range.end == .single ? read.items.first : nil) {
-      guardLease(of: item)
+    } else if let item = counterexample ?? (range.end == .single ? read.keys.first : nil) {
+      guardLease(of: item.copy)
     } else {
-      let next = read.readRevision.next
+      let next = read.revision.next
       guards.append(Comparison(range: range, relation: .less, target: .modRevision(next)))
       guards.append(.isNotEmpty(range))
     }
-    let holds = read.items.isEmpty ? request.holds(forLease: nil) : counterexample == nil
+    let holds = read.keys.isEmpty ? request.holds(forLease: nil) : counterexample == nil
     comparisons.append(.constant(holds, on: range))
   }
 

@@ -1,13 +1,14 @@
 internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
+internal import KeyValueStore
 
 /// Runs one etcd transaction: reads what it depends on, applies it, and completes its result.
 ///
 /// It is submitted again only while nothing was applied, a bounded number of times, and not after
 /// the deadline or after the client has cancelled the call.
 final class TransactionCall {
-  typealias Completion = (Result<(TransactionResult, Revision, Header), Status>) -> Void
+  typealias Completion = (Result<TransactionResponse, Status>) -> Void
 
   private let request: TxnRequest
   private let context: CallContext
@@ -26,13 +27,20 @@ final class TransactionCall {
     context.request.limitDuration(to: context.request.timeout)
   }
 
+  private var requestLimit: Int { context.server.settings.requestBytes }
+
   /// - Throws: if the request is invalid.
   func start() throws(Status) {
     let resolved = try ResolvedTransaction(request)
+    if request.isSerializable { context.request.transactionConsistency = .stale }
     dependencies = resolved.missingReads
     guard !dependencies.isEmpty else { return submit(resolved) }
-    guard Command(.transaction(resolved.transaction)).encoded().count <= Limits.requestBytes else {
+    guard Command(.transaction(resolved.transaction)).encoded().count <= requestLimit else {
       throw .tooLarge
+    }
+    // The store will not see a put of a missing key as a write.
+    do throws(StoreRefusal) { try Store.checkWrites(of: resolved.transaction) } catch {
+      throw Status(error)
     }
     attempt()
   }
@@ -57,12 +65,9 @@ final class TransactionCall {
   }
 
   private func read(
-    _ requests: [RangeRequest], then: @escaping ([RangeResult]) -> Void
+    _ requests: [RangeRequest], then: @escaping ([KeySelection]) -> Void
   ) {
-    var requests = requests
-    // The first read brings this node up to date for the others.
-    for index in requests.indices.dropFirst() { requests[index].isSerializable = true }
-    RangeReader.read(requests.map { RangeReader.Job(request: $0) }[...], context) { result in
+    context.read(requests) { result in
       switch result {
       case .failure(let status): self.completion(.failure(status))
       case .success(let results): then(results)
@@ -72,7 +77,7 @@ final class TransactionCall {
 
   private func submit(_ resolved: ResolvedTransaction) {
     let command = Command(.transaction(resolved.transaction))
-    let limit = resolved.isGuarded ? Limits.resolvedRequestBytes : Limits.requestBytes
+    let limit = max(requestLimit, resolved.isGuarded ? Limits.resolvedRequestBytes : 0)
     context.write(command.operation, byteLimit: limit) { result in
       switch result {
       case .failure(.previousTooLarge) where !self.omitsPrevious: self.startWithoutPrevious()
@@ -98,13 +103,14 @@ final class TransactionCall {
 
   private func complete(_ outcome: TransactionResult, at revision: Revision, _ header: Header) {
     guard omitsPrevious || !TransactionCompletion.isComplete(outcome, of: request) else {
-      return completion(.success((outcome, revision, header)))
+      return completion(
+        .success(TransactionResponse(result: outcome, revision: revision, header: header)))
     }
     let plan = TransactionCompletion(request, outcome, at: revision, lacksPrevious: omitsPrevious)
-    RangeReader.read(plan.jobs[...], context) { result in
+    context.select(plan.jobs) { result in
       switch result {
       case .success(let read):
-        self.completion(.success((plan.result(with: read), revision, header)))
+        self.completion(.success(plan.response(with: read, header)))
       case .failure(let status) where outcome.wrote:
         self.completion(.failure(.applied(at: revision, succeeded: outcome.succeeded, but: status)))
       case .failure(.compacted): self.retryAfterCompaction()

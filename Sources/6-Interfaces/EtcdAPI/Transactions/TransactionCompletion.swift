@@ -19,7 +19,7 @@ struct TransactionCompletion {
   /// The complete results that are known, by the position of their operation.
   private var ranges: [Int: RangeResult] = [:]
   /// What must be read, and for which operations.
-  private(set) var jobs: [RangeReader.Job] = []
+  private(set) var jobs: [RangeJob] = []
   private var positions: [Int] = []
 
   /// - Parameter lacksPrevious: the store was not asked for previous values.
@@ -51,23 +51,19 @@ struct TransactionCompletion {
   }
 
   /// - Parameter read: the results of `jobs`.
-  func result(with read: [RangeResult]) -> TransactionResult {
-    let ranges = ranges.merging(zip(positions, read)) { $1 }
+  func response(with read: [KeySelection], _ header: Header) -> TransactionResponse {
     var position = -1
     func completed(_ result: TransactionResult) -> TransactionResult {
       let steps = result.steps.map { step -> TransactionResult.StepResult in
         if case .transaction(let nested) = step { return .transaction(completed(nested)) }
         position += 1
-        guard let range = ranges[position] else { return step }
-        return switch step {
-        case .put: .put(previous: range.items.first)
-        case .deleted(let count, _): .deleted(count: count, previous: range.items)
-        case .range, .transaction: .range(range)
-        }
+        return ranges[position].map { .range($0) } ?? step
       }
       return TransactionResult(succeeded: result.succeeded, steps: steps)
     }
-    return completed(result)
+    return TransactionResponse(
+      result: completed(result), revision: after, header: header,
+      selections: Dictionary(uniqueKeysWithValues: zip(positions, read)))
   }
 
   private mutating func flatten(_ request: TxnRequest, _ result: TransactionResult) {
@@ -82,41 +78,47 @@ struct TransactionCompletion {
   }
 
   private mutating func complete(_ page: RangeResult, of request: RangeRequest, at position: Int) {
-    var collector = RangeCollector(request)
-    collector.add(page.items)
-    guard page.more, !collector.isSatisfied else {
-      ranges[position] = collector.result(count: page.count, at: page.readRevision)
+    var collector = RangeCollector<KeyValue>(request)
+    for item in page.items where !collector.isSatisfied { collector.add(item) }
+    let isFull = request.isPlain && request.limit > 0 && page.items.count == request.limit
+    guard page.more, !isFull, !collector.isSatisfied else {
+      let (items, more) = collector.finish()
+      // Values that were needed for sorting alone.
+      let shown = items.map {
+        KeyValue(
+          key: $0.key, value: request.keysOnly ? [] : $0.value, createRevision: $0.createRevision,
+          modRevision: $0.modRevision, version: $0.version, lease: $0.lease)
+      }
+      ranges[position] = RangeResult(
+        items: shown, count: page.count, more: more || page.more, readRevision: page.readRevision)
       return
     }
     let parts =
       page.readRevision > before
       ? segments(of: request.span, at: position)
-      : [RangeReader.Segment(range: request.span.interval.range, revision: page.readRevision)]
+      : [RangeJob.Segment(range: request.span.interval.range, revision: page.readRevision)]
     read(request, parts, count: page.count, at: position)
   }
 
   private mutating func read(
-    _ request: RangeRequest, _ segments: [RangeReader.Segment], count: UInt64?, at position: Int
+    _ request: RangeRequest, _ segments: [RangeJob.Segment], count: UInt64?, at position: Int
   ) {
-    // Every segment names its revision, so this node's state cannot be stale.
-    var request = request
-    request.isSerializable = true
-    jobs.append(RangeReader.Job(request: request, segments: segments, count: count))
+    jobs.append(RangeJob(request: request, segments: segments, count: count))
     positions.append(position)
   }
 
   /// The state of `span` as the operation at `position` saw it; at least one segment.
-  private func segments(of span: KeySpan, at position: Int) -> [RangeReader.Segment] {
+  private func segments(of span: KeySpan, at position: Int) -> [RangeJob.Segment] {
     let whole = span.interval
     guard writes[position...].contains(where: { $0?.intersection(whole) != nil }) else {
-      return [RangeReader.Segment(range: whole.range, revision: after)]
+      return [RangeJob.Segment(range: whole.range, revision: after)]
     }
     let written = writes[..<position].compactMap { $0?.intersection(whole) }
-    var segments: [RangeReader.Segment] = []
+    var segments: [RangeJob.Segment] = []
     var next: Bytes? = whole.low
     func extend(to high: Bytes?, at revision: Revision) {
       guard let part = next.map({ KeyInterval(low: $0, high: high) }), !part.isEmpty else { return }
-      segments.append(RangeReader.Segment(range: part.range, revision: revision))
+      segments.append(RangeJob.Segment(range: part.range, revision: revision))
       next = high
     }
     for interval in written.sorted(by: { $0.low.lexicographicallyPrecedes($1.low) }) {

@@ -1,4 +1,14 @@
 extension TxnRequest {
+  /// As in etcd: all of its operations are serializable ranges. One without any only compares, and
+  /// is linearizable here.
+  var isSerializable: Bool {
+    func isSerializable(_ step: Step) -> Bool {
+      if case .range(let range) = step { range.isSerializable } else { false }
+    }
+    return !(success.isEmpty && failure.isEmpty) && success.allSatisfy(isSerializable)
+      && failure.allSatisfy(isSerializable)
+  }
+
   /// The keys whose previous values an operation of either branch asks for.
   var previousSpans: [KeySpan] {
     (success + failure).flatMap { step -> [KeySpan] in

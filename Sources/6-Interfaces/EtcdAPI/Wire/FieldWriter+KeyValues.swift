@@ -26,18 +26,28 @@ extension FieldWriter {
     write(1) { $0.write(3, revision?.number ?? 0) }
   }
 
-  mutating func write(_ field: Int, _ item: KeyValue) {
-    write(field) {
-      $0.write(1, item.key)
-      $0.write(2, item.createRevision.number)
-      $0.write(3, item.modRevision.number)
-      $0.write(4, item.version)
-      $0.write(5, item.value)
-      $0.write(6, item.lease?.number ?? 0)
+  mutating func write(_ field: Int, _ item: some KeyFields, withValue: Bool = true) {
+    begin(field, length: item.messageSize(withValue: withValue))
+    item.withBytes { key, value in
+      if !key.isEmpty { begin(1, length: key.count) }
+      append(raw: key)
+      write(2, item.createRevision.number)
+      write(3, item.modRevision.number)
+      write(4, item.version)
+      guard withValue, !value.isEmpty else { return }
+      begin(5, length: value.count)
+      append(raw: value)
     }
+    write(6, item.lease?.number ?? 0)
   }
 
   /// The fields of a `RangeResponse` after its header.
+  mutating func write(_ range: KeySelection) {
+    splice(2, range)
+    write(3, range.more)
+    write(4, range.count)
+  }
+
   mutating func write(_ range: RangeResult) {
     for item in range.items { write(2, item) }
     write(3, range.more)

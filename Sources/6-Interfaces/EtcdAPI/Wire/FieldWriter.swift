@@ -2,8 +2,29 @@ internal import BinaryCodec
 
 /// Writes a protobuf message field by field, in the order of the calls. As proto3 wants it, a
 /// number of 0, an empty text and false are left out.
-struct FieldWriter {
+///
+/// Large contents are not copied in, but spliced: `MessageEncoder` produces the whole message.
+struct FieldWriter: Sendable {
+  /// Fields that belong at an offset of `bytes`.
+  struct Splice: Sendable {
+    enum Content {
+      case keys(field: Int, KeySelection)
+      case fields([UInt8])
+    }
+
+    var offset: Int
+    let content: Content
+  }
+
+  /// The whole message, unless there are splices.
   private(set) var bytes: [UInt8] = []
+  private(set) var splices: [Splice] = []
+  private var splicedBytes = 0
+
+  /// The length of the whole message.
+  var size: Int { bytes.count + splicedBytes }
+
+  init(encoded: [UInt8]) { bytes = encoded }
 
   init(capacity: Int = 64) { bytes.reserveCapacity(capacity) }
 
@@ -40,10 +61,10 @@ struct FieldWriter {
   /// A message within this one; an empty one is there all the same.
   mutating func write(_ field: Int, _ body: (inout FieldWriter) -> Void) {
     append(UInt64(field) << 3 | 2)
-    let start = bytes.count
+    let (start, before) = (bytes.count, size)
     bytes.append(0)
     body(&self)
-    let length = bytes.count - start - 1
+    let length = size - before - 1
     guard length > 127 else {
       bytes[start] = UInt8(length)
       return
@@ -52,7 +73,35 @@ struct FieldWriter {
     var prefix = FieldWriter(capacity: 10)
     prefix.append(UInt64(length))
     bytes.replaceSubrange(start...start, with: prefix.bytes)
+    for index in splices.indices.reversed() {
+      guard splices[index].offset > start else { break }
+      splices[index].offset += prefix.size - 1
+    }
   }
+
+  /// Begins a field whose `length` bytes follow.
+  mutating func begin(_ field: Int, length: Int) {
+    append(UInt64(field) << 3 | 2)
+    append(UInt64(length))
+  }
+
+  mutating func append(raw: some Sequence<UInt8>) { bytes.append(contentsOf: raw) }
+
+  /// One field for each key.
+  mutating func splice(_ field: Int, _ selection: KeySelection) {
+    guard !selection.keys.isEmpty else { return }
+    splices.append(Splice(offset: bytes.count, content: .keys(field: field, selection)))
+    splicedBytes += selection.size
+  }
+
+  /// Fields that another writer has encoded.
+  mutating func splice(_ fields: [UInt8]) {
+    splices.append(Splice(offset: bytes.count, content: .fields(fields)))
+    splicedBytes += fields.count
+  }
+
+  /// The bytes that a number takes.
+  static func size(of number: UInt64) -> Int { (70 - (number | 1).leadingZeroBitCount) / 7 }
 
   private mutating func append(_ number: UInt64) {
     var rest = number

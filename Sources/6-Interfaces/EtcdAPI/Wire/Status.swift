@@ -17,6 +17,16 @@ struct Status: Error, Hashable {
     case internalError = 13
     case unavailable = 14
     case unauthenticated = 16
+
+    /// As grpc-go spells it.
+    var name: String {
+      switch self {
+      case .ok: "OK"
+      case .cancelled: "Canceled"
+      case .internalError: "Internal"
+      case _: "\(self)".prefix(1).uppercased() + "\(self)".dropFirst()
+      }
+    }
   }
 
   let code: Code
@@ -29,10 +39,7 @@ struct Status: Error, Hashable {
 
   /// As the reason for which a watch is cancelled. etcd puts the text of Go's error there, and
   /// clients compare it.
-  var cancelReason: String {
-    let name = "\(code)"
-    return "rpc error: code = \(name.prefix(1).uppercased() + name.dropFirst()) desc = \(message)"
-  }
+  var cancelReason: String { "rpc error: code = \(code.name) desc = \(message)" }
 
   static let ok = Status(.ok, "")
 

@@ -62,11 +62,14 @@ struct WatchCreateRequest: RequestMessage {
     if number == 1 { wantsDeletes = false }
   }
 
-  func query() throws(Status) -> WatchQuery {
-    WatchQuery(
+  /// - Parameter progress: the interval of progress notifications, in milliseconds.
+  func query(progress: UInt32) throws(Status) -> WatchQuery {
+    var query = WatchQuery(
       range: try span.watched(), from: start > 0 ? Revision(UInt64(start)) : nil,
       wantsPuts: wantsPuts, wantsDeletes: wantsDeletes, wantsPrevious: wantsPrevious,
-      progress: wantsProgress ? Limits.progress : nil)
+      progress: wantsProgress ? progress : nil)
+    query.inOperationOrder = true
+    return query
   }
 }
 
@@ -80,9 +83,18 @@ struct WatchResponse {
   var reason = ""
   var isPart = false
   var events: [(revision: Revision, event: KeyEvent)] = []
+  /// Events that precede those, from `encoded`.
+  var earlier: [[UInt8]] = []
 
-  var bytes: [UInt8] {
-    var writer = FieldWriter(capacity: 128)
+  /// Events as the fields of a response.
+  static func encoded(_ events: [(revision: Revision, event: KeyEvent)]) -> [UInt8] {
+    var writer = FieldWriter(capacity: events.reduce(0) { $0 + $1.event.size + 128 })
+    for (revision, event) in events { writer.write(11, event, at: revision) }
+    return writer.bytes
+  }
+
+  var message: FieldWriter {
+    var writer = FieldWriter(capacity: events.reduce(128) { $0 + $1.event.size + 128 })
     writer.write(header)
     writer.write(2, id)
     writer.write(3, isCreated)
@@ -90,7 +102,8 @@ struct WatchResponse {
     writer.write(5, compacted?.number ?? 0)
     writer.write(6, reason)
     writer.write(7, isPart)
+    for fields in earlier { writer.splice(fields) }
     for (revision, event) in events { writer.write(11, event, at: revision) }
-    return writer.bytes
+    return writer
   }
 }

@@ -1,0 +1,61 @@
+internal import NIOCore
+
+/// Lets work start in order of arrival, while its total weight stays within a capacity. Work that
+/// exceeds the capacity by itself runs alone.
+final class Admission {
+  /// A share of the capacity, or the request for one.
+  final class Permit {
+    fileprivate let weight: Int
+    fileprivate var start: (() -> Void)?
+    fileprivate var isGranted = false
+
+    init(weight: Int) { self.weight = weight }
+  }
+
+  private let capacity: Int
+  private(set) var used = 0
+  private var queue = CircularBuffer<Permit>()
+  private var withdrawn = 0
+  private var isStarting = false
+
+  init(capacity: Int) { self.capacity = capacity }
+
+  /// Runs `start` when there is room, possibly before this returns.
+  func acquire(_ permit: Permit, _ start: @escaping () -> Void) {
+    permit.start = start
+    queue.append(permit)
+    startWaiting()
+  }
+
+  /// Returns a permit, or withdraws the request for it.
+  func release(_ permit: Permit) {
+    if permit.isGranted {
+      permit.isGranted = false
+      used -= permit.weight
+    } else if permit.start.take() != nil {
+      withdrawn += 1
+    }
+    if withdrawn > queue.count / 2 {
+      queue = CircularBuffer(queue.filter { $0.start != nil })
+      withdrawn = 0
+    }
+    startWaiting()
+  }
+
+  private func startWaiting() {
+    guard !isStarting else { return }
+    isStarting = true
+    defer { isStarting = false }
+    while let permit = queue.first {
+      guard permit.start == nil || used == 0 || used + permit.weight <= capacity else { return }
+      queue.removeFirst()
+      guard let start = permit.start.take() else {
+        withdrawn -= 1
+        continue
+      }
+      permit.isGranted = true
+      used += permit.weight
+      start()
+    }
+  }
+}

@@ -1,0 +1,66 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import ClientServices
+internal import Crypto
+
+/// `Maintenance/Snapshot`: a Quoin snapshot file of this node's state, padded and followed by its
+/// SHA-256 as etcd's clients expect. It is made as the client takes it, and is not written to disk.
+///
+/// Unchecked: one thread at a time runs `nextMessage`.
+final class SnapshotTransfer: @unchecked Sendable {
+  private var content: any SnapshotContent
+  private var digest = SHA256()
+  private var sent = 0
+  private var isPadded = false
+
+  private init(_ content: any SnapshotContent) { self.content = content }
+
+  static func begin(_ context: CallContext, _ message: Bytes) throws(Status) {
+    func start() {
+      guard let content = context.node.snapshot() else {
+        return context.output.end(
+          Status(.unavailable, "this node has no sound state to save; use another node"))
+      }
+      context.request.services.audit?.record(
+        AuditEvent(
+          user: context.request.caller?.name, action: "download a snapshot", outcome: "started"))
+      SnapshotTransfer(content).send(context)
+    }
+    context.reserve(Limits.chunkBytes) {
+      // A follower catches up first. Without a quorum, what the node has is still worth saving.
+      guard context.node.leader != nil else { return start() }
+      context.request.services.synchronize { _ in if !context.request.isEnded { start() } }
+    }
+  }
+
+  private func send(_ context: CallContext) {
+    context.offload {
+      self.nextMessage()
+    } completion: { message, isLast in
+      // As a splice it goes through the stream's queue, which notices a client that has stalled.
+      var writer = FieldWriter()
+      writer.splice(message)
+      context.output.send(writer) {
+        guard isLast else { return self.send(context) }
+        context.node.didSendSnapshot()
+        context.output.end(.ok)
+      }
+    }
+  }
+
+  private func nextMessage() -> (message: [UInt8], isLast: Bool) {
+    var writer = FieldWriter()
+    guard !isPadded else {
+      writer.write(3, Array(digest.finalize())[...])
+      return (writer.bytes, true)
+    }
+    let next = content.next()
+    isPadded = next == nil
+    let blob = next ?? [UInt8](repeating: 0, count: -sent & 511)
+    digest.update(data: blob)
+    sent += blob.count
+    writer.write(2, UInt64(isPadded ? 0 : max(1, content.estimatedSize - sent)))
+    writer.write(3, blob[...])
+    return (writer.bytes, false)
+  }
+}

@@ -1,0 +1,77 @@
+import BinaryCodec
+import ClientProtocol
+import KeyValueStore
+import Testing
+
+@testable import EtcdAPI
+
+@Suite("Maintenance calls and lease listings")
+struct MaintenanceTests {
+  private let client = Client()
+
+  private func hash(at revision: Int, _ client: Client) -> Substring? {
+    client.ask("/maintenance/hashkv", #"{"revision":\#(revision)}"#).firstMatch(of: /"hash":\d+/)?.0
+  }
+
+  @Test("HashKV of a revision stays the same while the store goes on and frees history")
+  func hashKV() throws {
+    for index in 0..<300 { client.port.apply(.put(Put(key: bytes("k\(index % 200)"), value: []))) }
+    client.port.apply(.delete(Delete(range: .prefix(bytes("k")))))
+    client.port.apply(.compact(Revision(290)))
+    let hashes = try [300, 301, 302].map { try #require(hash(at: $0, client)) }
+    #expect(Set(hashes).count == 3 && hash(at: 0, client) == hashes[2])
+    for _ in 0..<100 { client.port.apply(.put(Put(key: bytes("k1"), value: []))) }
+    #expect([300, 301, 302].map { hash(at: $0, client) } == hashes)
+    #expect(client.ask("/maintenance/hashkv", #"{"revision":289}"#).hasSuffix("been compacted"))
+    #expect(client.ask("/maintenance/hashkv", #"{"revision":999}"#).hasSuffix("future revision"))
+  }
+
+  @Test("NOSPACE is listed while the leader rejects writes")
+  func alarm() {
+    #expect(!client.ask("/maintenance/alarm", "{}").contains("alarms"))
+    client.port.remarks = [NodeStatus.memoryFullRemark]
+    #expect(
+      client.ask("/maintenance/alarm", "{}").contains(#"[{"memberID":"1","alarm":"NOSPACE"}]"#))
+    #expect(client.ask("/maintenance/status", "{}").contains("alarm:NOSPACE"))
+    #expect(!client.ask("/maintenance/alarm", #"{"alarm":"CORRUPT"}"#).contains("alarms"))
+  }
+
+  @Test("a snapshot is padded to 512 bytes and ends with its SHA-256")
+  func snapshot() throws {
+    let wire = try Wire()
+    wire.port.snapshotChunks = [Array("ab".utf8), Array("c".utf8)]
+    let answer = try wire.ask("/etcdserverpb.Maintenance/Snapshot", [])
+    var file: [UInt8] = []
+    for message in answer.messages {
+      var reader = FieldReader(message[...])
+      while let field = try reader.next() { if field.number == 3 { file += try field.bytes() } }
+    }
+    #expect(answer.grpcStatus == "0" && wire.port.snapshotsSent == 1)
+    #expect(file.count == 544 && file.prefix(512) == bytes("abc") + Array(repeating: 0, count: 509))
+    #expect(file[512..<516] == [176, 100, 68, 101])
+  }
+
+  @Test("leases are listed by expiry, and then by their last renewal")
+  func leaseOrder() {
+    for (id, seconds) in [(9, 60), (7, 30), (8, 30), (3, 30)] {
+      _ = client.ask("/lease/grant", #"{"TTL":\#(seconds),"ID":\#(id)}"#)
+    }
+    _ = client.ask("/lease/keepalive", #"{"ID":7}"#)
+    let ids = client.ask("/lease/leases", "{}").matches(of: /"ID":"(\d)"/).map(\.1)
+    #expect(ids == ["8", "3", "7", "9"])
+  }
+
+  @Test("a transaction's events come in the order of its operations")
+  func eventOrder() {
+    let watch = client.follow(#"{"create_request":{"key":<a>,"range_end":<z>}}"#)
+    _ = client.ask(
+      "/kv/txn", #"{"success":[{"request_put":{"key":<c>}},{"request_put":{"key":<b>}}]}"#)
+    #expect(watch.lines.last?.matches(of: /"key":"(\w+)/).map(\.1) == ["Yw", "Yg"])
+  }
+
+  @Test("a second write of a key is rejected, though it keeps the value of a key that is missing")
+  func duplicateOfMissingKey() {
+    let puts = #"{"request_put":{"key":<x>}},{"request_put":{"key":<x>,"ignore_value":true}}"#
+    #expect(client.ask("/kv/txn", #"{"failure":[\#(puts)]}"#).hasSuffix("given in txn request"))
+  }
+}
