@@ -25,6 +25,8 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case readsLease = "reads.lease"
   case historyKeep = "history.keep"
   case memoryLimit = "memory.limit"
+  case etcdRequest = "etcd.request"
+  case etcdProgress = "etcd.progress"
   case backupTo = "backup.to"
   case backupEvery = "backup.every"
   case backupKeep = "backup.keep"

@@ -42,7 +42,9 @@ final class IncomingHandler: ChannelInboundHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     if case .closed = state { return }
-    unwrapInboundIn(data).withUnsafeReadableBytes { decoder.feed($0) }
+    let bytes = unwrapInboundIn(data)
+    hub.receivedBytes += UInt64(bytes.readableBytes)
+    bytes.withUnsafeReadableBytes { decoder.feed($0) }
     do throws(PeerFault) {
       while let raw = try nextFrame() {
         switch state {

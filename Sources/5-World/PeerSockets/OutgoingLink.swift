@@ -308,6 +308,7 @@ final class OutgoingLink {
       while writer.count < Limits.writeBatch, let frame = outbox.next() {
         frame.write(to: &writer)
       }
+      hub.sentBytes += UInt64(writer.count)
       channel.write(ByteBuffer(bytes: writer.bytes), promise: nil)
       wrote = true
     }

@@ -131,6 +131,10 @@ package final class PeerHub: PeerLinks {
     links[LinkKey(peer: peer, channel: frame.channel)]?.send(frame) ?? false
   }
 
+  /// Of the frames to and from all peers, since the start.
+  package internal(set) var sentBytes: UInt64 = 0
+  package internal(set) var receivedBytes: UInt64 = 0
+
   /// Writes all outboxes, as far as their connections take it; the rest follows by itself.
   package func flush() {
     for link in links.values { link.drain() }

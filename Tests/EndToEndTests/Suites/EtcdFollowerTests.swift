@@ -1,3 +1,4 @@
+import ClientProtocol
 import KeyValueClient
 import Testing
 
@@ -21,6 +22,30 @@ extension EndToEnd {
             #expect(try ask("range", #"{\#(key),"serializable":true}"#).contains(key))
           }
         }
+      }
+    }
+
+    @Test("etcdctl saves a snapshot that kvctl verifies and restores")
+    func snapshot() async throws {
+      try await Cluster.use { cluster in
+        for key in 0..<3 { try await cluster.client.put([UInt8(97 + key)], Noise.megabyte[...]) }
+        let follower = cluster.endpoint(try await cluster.leader() % 3 + 1)
+        let file = cluster.folder.path + "/saved.db"
+        let saved = try await cluster.run(
+          "/usr/bin/env",
+          ["etcdctl", "--endpoints", follower.description, "snapshot", "save", file])
+        try #require(saved.code == 0, "\(saved.errors)")
+        let verified = try await cluster.kvctl(["snapshot", "verify", file])
+        #expect(verified.code == 0, "\(verified.errors)")
+        try await Cluster.use(nodes: 1, starting: false) { restored in
+          try await restored.restore(file)
+          #expect(try await restored.client.get("c")?.value == Noise.megabyte[...])
+        }
+        // What a bbolt file has in place of a snapshot's two headers.
+        let foreign = cluster.folder.path + "/etcd.db"
+        try Folder.write(Array(repeating: 0, count: 16) + [0xed, 0xda, 0x0c, 0xed], to: foreign)
+        let rejected = try await cluster.kvctl(["snapshot", "verify", foreign])
+        #expect(rejected.code != 0 && rejected.errors.contains("kvctl import --from-etcd"))
       }
     }
 

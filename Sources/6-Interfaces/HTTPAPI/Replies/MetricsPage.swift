@@ -1,6 +1,6 @@
 /// A page of metrics in Prometheus' text format, version 0.0.4.
 ///
-/// Names begin with `quoin_`, counters end in `_total`, times are seconds.
+/// Quoin's own names begin with `quoin_`, counters end in `_total`, times are seconds.
 package struct MetricsPage {
   package private(set) var bytes: [UInt8] = []
 
@@ -27,6 +27,21 @@ package struct MetricsPage {
   package mutating func sample(_ name: String, labels: String = "", _ value: Double) {
     let number = Int64(exactly: value).map { String($0) } ?? value.description
     append(labels.isEmpty ? "\(name) \(number)\n" : "\(name){\(labels)} \(number)\n")
+  }
+
+  /// The samples of one histogram.
+  /// - Parameter counts: for each bound what is above the previous one, and then what is above all.
+  package mutating func histogram(
+    _ name: String, labels: String = "", bounds: [Double], counts: [UInt64], sum: Double
+  ) {
+    let prefix = labels.isEmpty ? "" : labels + ","
+    var total: UInt64 = 0
+    for (bound, count) in zip(bounds.map(\.description) + ["+Inf"], counts) {
+      total += count
+      sample("\(name)_bucket", labels: "\(prefix)le=\"\(bound)\"", Double(total))
+    }
+    sample("\(name)_sum", labels: labels, sum)
+    sample("\(name)_count", labels: labels, Double(total))
   }
 
   private mutating func append(_ text: String) { bytes.append(contentsOf: text.utf8) }

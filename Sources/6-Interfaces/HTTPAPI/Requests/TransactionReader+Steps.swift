@@ -6,6 +6,7 @@ extension TransactionReader {
   mutating func put() throws(TransactionFault) -> Put {
     var key: Bytes?
     var put = Put(key: [], value: [])
+    var (created, version): (UInt64?, UInt64?)
     try object { reader, name throws(TransactionFault) in
       switch name {
       case "key": key = try reader.bytes()
@@ -16,6 +17,8 @@ extension TransactionReader {
         let number = try reader.number()
         put.lease = number == 0 ? nil : LeaseID(number)
       case "prev": put.wantsPrevious = try reader.flag()
+      case "create_revision": created = try reader.number()
+      case "version": version = try reader.number()
       default: return false
       }
       return true
@@ -28,6 +31,11 @@ extension TransactionReader {
       throw .refused(.exceeds("value_bytes", limits.valueBytes))
     }
     put.key = key
+    guard created != nil || version != nil else { return put }
+    guard let created, let version, created > 1, version > 0 else {
+      throw .bad("a put takes create_revision (from 2) and version (from 1) together, or neither")
+    }
+    put.origin = KeyOrigin(createRevision: Revision(created), version: version)
     return put
   }
 

@@ -17,7 +17,8 @@ enum NodeRoutes {
       for: .anonymous
     ) { request, server, response throws(ClientError) in
       let condition = server.port.condition
-      try response.probe(condition.isAlive, condition, verbose: request.parameters.flag(.verbose))
+      try response.probe(
+        condition.isAlive, condition.checks, verbose: request.parameters.flag(.verbose))
     },
     Route(
       .get, "/readyz",
@@ -27,7 +28,29 @@ enum NodeRoutes {
       """, [.verbose], for: .anonymous
     ) { request, server, response throws(ClientError) in
       let condition = server.port.condition
-      try response.probe(condition.isReady, condition, verbose: request.parameters.flag(.verbose))
+      try response.probe(
+        condition.isReady, condition.checks, verbose: request.parameters.flag(.verbose))
+    },
+    Route(
+      .get, "/livez/{check}", "etcd's liveness check `serializable_read`", [.verbose],
+      for: .anonymous
+    ) { request, server, response throws(ClientError) in
+      guard request.key.elementsEqual("serializable_read".utf8) else { throw .noSuchCheck }
+      let isAlive = server.port.condition.isAlive
+      let check = NodeCondition.Check(name: "serializable_read", isPassed: isAlive)
+      try response.probe(isAlive, [check], verbose: request.parameters.flag(.verbose))
+    },
+    Route(
+      .get, "/readyz/{check}",
+      """
+      one check of `/readyz?verbose`, or etcd's `data_corruption`, `serializable_read`, \
+      `linearizable_read` or `non_learner`
+      """, [.verbose], for: .anonymous
+    ) { request, server, response throws(ClientError) in
+      let checks = server.port.condition.checks(named: String(decoding: request.key, as: UTF8.self))
+      guard !checks.isEmpty else { throw .noSuchCheck }
+      try response.probe(
+        checks.allSatisfy(\.isPassed), checks, verbose: request.parameters.flag(.verbose))
     },
     Route(.get, "/metrics", "Prometheus metrics") { _, server, response in
       var page = MetricsPage()
@@ -54,12 +77,35 @@ enum NodeRoutes {
   ]
 }
 
+extension NodeCondition {
+  /// The checks that answer to one of Quoin's names or one of etcd's.
+  fileprivate func checks(named name: String) -> [Check] {
+    let names: [String]
+    switch name {
+    case "non_learner": return [Check(name: name, isPassed: status.standing == .voter)]
+    case "data_corruption", "serializable_read": names = ["state"]
+    case "linearizable_read": names = ["leader", "caught_up", "state"]
+    case _: return checks.filter { $0.name == name }
+    }
+    // A node that waits to be filled has none of these.
+    let found = checks.filter { names.contains($0.name) }
+    return found.isEmpty ? [Check(name: name, isPassed: isReady)] : found
+  }
+}
+
+extension ClientError {
+  fileprivate static let noSuchCheck = ClientError(
+    .notFound, "there is no such check; GET / lists them with the routes", outcome: .notApplied,
+    retryable: false)
+}
+
 extension Response {
   /// One word, or with `verbose` one line a check; 503 when the answer is no.
-  fileprivate mutating func probe(_ isPassed: Bool, _ condition: NodeCondition, verbose: Bool) {
+  fileprivate mutating func probe(_ isPassed: Bool, _ checks: [NodeCondition.Check], verbose: Bool)
+  {
     var text = ""
     if verbose {
-      for check in condition.checks {
+      for check in checks {
         let detail = check.detail.isEmpty ? "" : ": \(check.detail)"
         text += "[\(check.isPassed ? "+" : "-")] \(check.name)\(detail)\n"
       }

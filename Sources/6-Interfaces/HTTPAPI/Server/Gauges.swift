@@ -92,14 +92,8 @@ struct LatencyHistogram {
   }
 
   func write(_ name: String, labels: String, to page: inout MetricsPage) {
-    var below: UInt64 = 0
-    for (bucket, count) in counts.enumerated() {
-      below += count
-      let bound = Double(UInt64(1) << UInt64(14 + bucket)) / 1e9
-      page.sample("\(name)_bucket", labels: "\(labels),le=\"\(bound)\"", Double(below))
-    }
-    page.sample("\(name)_bucket", labels: "\(labels),le=\"+Inf\"", Double(total))
-    page.sample("\(name)_sum", labels: labels, Double(sum) / 1e9)
-    page.sample("\(name)_count", labels: labels, Double(total))
+    page.histogram(
+      name, labels: labels, bounds: counts.indices.map { Double(1 << (14 + $0)) / 1e9 },
+      counts: counts + [total - counts.reduce(0, +)], sum: Double(sum) / 1e9)
   }
 }

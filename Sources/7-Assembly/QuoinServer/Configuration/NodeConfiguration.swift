@@ -1,3 +1,4 @@
+import EtcdAPI
 package import HTTPAPI
 import Logging
 import NIOCore
@@ -24,6 +25,7 @@ package struct NodeConfiguration: Sendable {
   let history: HistoryLimit
   /// Nil: what suits the machine.
   let memory: MemoryLimit?
+  let etcd: EtcdSettings
   let backups: BackupSettings?
   let logLevel: Logger.Level
   /// For kvnode; a program that embeds a node has its own log handler.
@@ -67,6 +69,7 @@ package struct NodeConfiguration: Sendable {
       }
       return limit
     }
+    etcd = try EtcdSettings(values)
     backups = try BackupSettings.read(values)
     let level = values[.logLevel] ?? "info"
     guard let known = Logger.Level(rawValue: level) else {

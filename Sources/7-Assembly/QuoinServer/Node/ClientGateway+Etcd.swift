@@ -2,12 +2,15 @@ package import BinaryCodec
 internal import ClientProtocol
 package import ClientServices
 import EtcdAPI
+import Glibc
 package import HTTPAPI
 import KeyValueStore
+import NIOCore
 import NodeRuntime
 import RaftCore
 import RaftTypes
 import Replica
+import WriteAheadLog
 
 extension ClientGateway: EtcdPort {
   var cluster: ClusterID? { replica?.replica.state.settings.cluster }
@@ -20,7 +23,50 @@ extension ClientGateway: EtcdPort {
 
   var isEncrypted: Bool { security?.isForAllClients ?? false }
 
-  var keyHash: UInt64 { replica?.replica.state.store.keyHash ?? 0 }
+  var view: StoreView { replica?.view ?? Store().view() }
+
+  func offload<Value: Sendable>(
+    _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
+  ) {
+    guard let loop = replica?.eventLoop else { return }
+    // Emptied on the loop: what the closure holds must not be released on the worker.
+    let waiting = NIOLoopBoundBox<((Value) -> Void)?>(completion, eventLoop: loop)
+    scans?.run {
+      let value = work()
+      loop.execute { waiting.value.take()?(value) }
+    }
+  }
+
+  func snapshot() -> (any SnapshotContent)? {
+    replica?.replica.backup.map { StreamedSnapshot($0, $1) }
+  }
+
+  func didSendSnapshot() { backupTime = time(nil) }
+}
+
+private struct StreamedSnapshot: SnapshotContent {
+  let estimatedSize: Int
+  private var framer: SnapshotFramer
+  private let view: StoreView
+  /// Made by the first `next`, because it begins by encoding all tables.
+  private var encoder: SnapshotEncoder?
+  private var hasEnded = false
+
+  init(_ descriptor: SnapshotDescriptor, _ view: StoreView) {
+    estimatedSize = view.statistics.keyValueBytes + view.statistics.historyBytes
+    framer = SnapshotFramer(descriptor)
+    self.view = view
+  }
+
+  mutating func next() -> [UInt8]? {
+    guard encoder != nil else {
+      encoder = SnapshotEncoder(view)
+      return framer.header
+    }
+    if let raw = encoder?.next() { return framer.chunk(raw[...]) }
+    defer { hasEnded = true }
+    return hasEnded ? nil : framer.ending
+  }
 }
 
 extension EtcdServer: DocumentAPI {

@@ -40,6 +40,7 @@ extension ClientGateway {
       "quoin_watches", "Open watches and long polls.",
       Double(max(port.subscriptionCount, loop.replica.watchCount)))
     write(loop.replica, to: &page)
+    writeEtcdMetrics(to: &page)
   }
 
   private func write(_ replica: Replica, to page: inout MetricsPage) {

@@ -1,6 +1,7 @@
 import ClientProtocol
 internal import ClientServices
 import Determinism
+import EtcdAPI
 import Glibc
 import HTTPAPI
 import KeyValueStore
@@ -23,11 +24,16 @@ final class ClientGateway: RequestPort {
   /// Where the node's data is.
   var directory: String?
   /// When somebody last downloaded a snapshot to its end, in seconds since 1970.
-  private(set) var backupTime: time_t = 0
+  var backupTime: time_t = 0
   /// Nil: this node makes none.
   var backups: NodeBackups?
   var security: NodeSecurity?
   weak var services: Services?
+  weak var etcd: EtcdServer?
+  /// Prepares large responses.
+  var scans: ScanWorker?
+  /// `memory.limit`, in bytes.
+  var memoryLimit: UInt64 = 0
   var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
 
   init(_ port: ReplicaPort) { self.port = port }

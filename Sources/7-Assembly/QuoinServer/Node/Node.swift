@@ -81,7 +81,7 @@ final class Node: RunningNode {
     server = HTTPServer(
       on: loop, port: gateway, services: requests, limits: .ofThisProcess,
       names: configuration.names)
-    etcd = EtcdServer(on: loop, port: gateway, services: requests)
+    etcd = EtcdServer(on: loop, port: gateway, services: requests, settings: configuration.etcd)
     server.serveHTTP2 = etcd.serve
     security.secure(hub, server)
     server.documents = etcd
@@ -113,6 +113,7 @@ final class Node: RunningNode {
   private func wire(_ disk: RecoveredDisk) {
     gateway.snapshots = snapshots
     gateway.security = security
+    (gateway.etcd, gateway.scans, gateway.memoryLimit) = (etcd, scans, memory.limitInForce)
     if let settings = configuration.backups {
       let backups = NodeBackups(
         settings, disk.recovery.identity, memoryLimit: memory.limitInForce, on: loop, log: log)

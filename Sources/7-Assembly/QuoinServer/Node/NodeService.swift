@@ -1,6 +1,7 @@
 import CProcess
 import Determinism
 import Glibc
+import HTTPAPI
 import KeyValueStore
 import Logging
 import NIOConcurrencyHelpers
@@ -28,14 +29,21 @@ final class NodeService: Sendable {
   private let configuration: NodeConfiguration
   private let log: Logger
   private let files: PosixFileSystem
-  private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+  private let group: MultiThreadedEventLoopGroup
   private let workers = WorkerGroup()
   /// The process exits with the node, so threads are not waited for: the exit ends them sooner.
   private let ownsProcess: Bool
   private let state = NIOLockedValueBox(State())
 
   init(_ configuration: NodeConfiguration, log: Logger, ownsProcess: Bool) {
-    self.configuration = configuration
+    let monitor = LoopMonitor()
+    group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: monitor)
+    var monitored = configuration
+    monitored.processMetrics = { page in
+      configuration.processMetrics?(&page)
+      monitor.write(to: &page)
+    }
+    self.configuration = monitored
     self.log = log
     self.ownsProcess = ownsProcess
     files = PosixFileSystem(root: configuration.data)

@@ -3,11 +3,14 @@ import Glibc
 /// The memory of this process, and of what it runs in.
 enum Memory {
   /// What the process takes and nobody else could use, in bytes; nil where /proc does not say.
-  static var used: UInt64? {
-    // Pages: all of the program, those in memory, those of them that belong to files.
+  static var used: UInt64? { sizes.map { $0.resident - $0.files } }
+
+  /// In bytes: the whole address space, what is in memory, and the part of that which is files.
+  static var sizes: (virtual: UInt64, resident: UInt64, files: UInt64)? {
     let pages = read("/proc/self/statm")?.split(separator: " ").prefix(3).compactMap { UInt64($0) }
     guard let pages, pages.count == 3, pages[1] >= pages[2] else { return nil }
-    return (pages[1] - pages[2]) * UInt64(sysconf(Int32(_SC_PAGESIZE)))
+    let size = UInt64(sysconf(Int32(_SC_PAGESIZE)))
+    return (pages[0] * size, pages[1] * size, pages[2] * size)
   }
 
   /// What the machine has, or less where a control group around the process says so.

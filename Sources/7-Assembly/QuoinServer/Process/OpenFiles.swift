@@ -15,9 +15,21 @@ package enum OpenFiles {
   }
 
   /// Connections of clients that fit into the limit; at least some.
-  static var forClients: Int {
+  static var forClients: Int { limit.map { max(64, $0 - ownUse) } ?? ownUse }
+
+  static var limit: Int? {
     var limit = rlimit()
-    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return ownUse }
-    return max(64, Int(clamping: limit.rlim_cur) - ownUse)
+    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return nil }
+    return Int(clamping: limit.rlim_cur)
+  }
+
+  /// How many are open; nil where /proc does not say.
+  static var count: Int? {
+    guard let directory = opendir("/proc/self/fd") else { return nil }
+    defer { closedir(directory) }
+    var entries = 0
+    while readdir(directory) != nil { entries += 1 }
+    // Without ".", ".." and the directory's own descriptor.
+    return entries - 3
   }
 }

@@ -1,6 +1,8 @@
 import CProcess
+import Determinism
 import Glibc
 import HTTPAPI
+import NodeRuntime
 
 /// Which program this is, and since when it runs.
 package enum ProcessFacts {
@@ -14,5 +16,19 @@ package enum ProcessFacts {
     page.begin("quoin_build_info", "Always 1, labelled with the version.", type: "gauge")
     page.sample("quoin_build_info", labels: "version=\"\(version)\"", 1)
     page.gauge("quoin_start_time_seconds", "Unix time when the process started.", Double(start))
+    // The names that Prometheus's client libraries use.
+    page.gauge("process_start_time_seconds", "Unix time when the process started.", Double(start))
+    page.begin("process_cpu_seconds_total", "CPU time, user and system.", type: "counter")
+    page.sample("process_cpu_seconds_total", Double(BootClock.processTime.nanoseconds) / 1e9)
+    if let (virtual, resident, _) = Memory.sizes {
+      page.gauge("process_resident_memory_bytes", "Resident memory.", Double(resident))
+      page.gauge("process_virtual_memory_bytes", "Virtual memory.", Double(virtual))
+    }
+    if let count = OpenFiles.count {
+      page.gauge("process_open_fds", "Open file descriptors.", Double(count))
+    }
+    if let limit = OpenFiles.limit {
+      page.gauge("process_max_fds", "Limit of open file descriptors.", Double(limit))
+    }
   }
 }
