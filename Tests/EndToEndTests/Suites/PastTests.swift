@@ -55,13 +55,45 @@ extension EndToEnd {
           let lease = try await source.client.grantLease(.seconds(60)).id
           for number in 0..<1200 { try await source.client.put("k\(number)", "\(number)") }
           try await source.client.put("leased", "here", lease: lease)
+          try await source.client.put("k999", "again")
           let copied = try await cluster.ctl(
             "import", "--from-etcd", source.endpoint(1).description)
+          for key in ["k999", "k1000"].map({ Array($0.utf8)[...] }) {
+            let (here, there) = try await (cluster.client.get(key), source.client.get(key))
+            #expect(
+              here?.createRevision == there?.createRevision && here?.version == there?.version)
+          }
           #expect(copied.output.hasPrefix("copied 1,201 keys"), "\(copied.errors)")
           #expect(try await cluster.client.get("k1199")?.valueText == "1199")
           #expect(try await cluster.client.get("leased")?.lease == lease)
           let last = try await source.client.put("k0", "there").revision
           #expect(try #require(try await cluster.client.get("k0")).modRevision > last)
+        }
+      }
+    }
+
+    @Test("an import logs in to its source, and says when it must")
+    func importWithUser() async throws {
+      try await Cluster.use(nodes: 1) { source in
+        try await source.client.put("a", "1")
+        for (path, body) in [
+          ("user/add", #"{"name":"root","password":"s3cret"}"#),
+          ("user/grant", #"{"user":"root","role":"root"}"#), ("enable", "{}"),
+        ] {
+          let connection = try RawConnection(source.endpoint(1))
+          try connection.send(
+            "POST /v3/auth/\(path) HTTP/1.1\r\nHost: localhost\r\n"
+              + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
+          try #require(try connection.reply()?.status == 200)
+        }
+        try await Cluster.use(nodes: 1) { cluster in
+          let words =
+            ["import", "--from-etcd", source.endpoint(1).description] + cluster.connection
+          #expect(try await cluster.kvctl(words).errors.contains("give --etcd-user"))
+          let wrong = try await cluster.kvctl(words + ["--etcd-user", "root:other"])
+          #expect(wrong.code != 0 && wrong.errors.contains("password is wrong"))
+          let copied = try await cluster.kvctl(words + ["--etcd-user", "root:s3cret"])
+          #expect(copied.output.hasPrefix("copied 1 key"), "\(copied.errors)")
         }
       }
     }

@@ -76,6 +76,10 @@ extension JSONWriter {
     member("value", or: "value_b64", put.value)
     if let lease = put.lease { member("lease", lease.number) }
     if put.wantsPrevious { member("prev", true) }
+    if let origin = put.origin {
+      member("create_revision", origin.createRevision.number)
+      member("version", origin.version)
+    }
     endObject()
   }
 

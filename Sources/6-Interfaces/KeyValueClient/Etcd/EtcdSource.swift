@@ -1,6 +1,7 @@
 package import BinaryCodec
 package import ClientProtocol
 internal import JSONText
+internal import Synchronization
 
 /// Another cluster, read over etcd's API as JSON.
 package struct EtcdSource: Sendable {
@@ -12,6 +13,8 @@ package struct EtcdSource: Sendable {
     package var lease: UInt64 = 0
     /// When it was written; in a change, or deleted.
     package var revision: UInt64 = 0
+    package var createRevision: UInt64 = 0
+    package var version: UInt64 = 0
   }
 
   /// Some keys of a range.
@@ -24,13 +27,49 @@ package struct EtcdSource: Sendable {
 
   private let client: KeyValueClient
   private let endpoint: Endpoint
+  private let login: Login?
 
-  package init(_ endpoint: Endpoint, deadline: Duration, encryption: ClientEncryption = .init()) {
+  /// A user of the other cluster.
+  package final class Login: Sendable {
+    fileprivate let body: [UInt8]
+    fileprivate let token = Mutex<String?>(nil)
+
+    package init(user: String, password: String) {
+      var json = JSONWriter()
+      json.beginObject()
+      json.member("name", user)
+      json.member("password", password)
+      json.endObject()
+      body = json.bytes
+    }
+  }
+
+  package init(
+    _ endpoint: Endpoint, deadline: Duration, encryption: ClientEncryption = .init(),
+    login: Login? = nil
+  ) {
+    self.login = login
     self.endpoint = endpoint
     var configuration = ClientConfiguration(endpoints: [endpoint], deadline: deadline)
     configuration.encryption = encryption
     configuration.isForeign = true
     client = KeyValueClient(configuration)
+  }
+
+  /// Gets a new token, if there is a user.
+  @discardableResult
+  package func authenticate() async throws(ClientError) -> String? {
+    guard let login else { return nil }
+    let token = try await send("/v3/auth/authenticate", login.body, token: nil) {
+      name, scanner, token throws(JSONFault) in
+      guard name == "token" else { return false }
+      token = try scanner.readString()
+      return true
+    } into: {
+      ""
+    }
+    login.token.withLock { $0 = token }
+    return token
   }
 
   /// Keys from `start` on, as they were at a revision.
@@ -80,11 +119,13 @@ package struct EtcdSource: Sendable {
       {"create_request":{"key":"AA==","range_end":"AA==","start_revision":"\(revision + 1)",\
       "progress_notify":true,"fragment":true}}
       """
+    // A watch reports an expired token only in its stream.
+    let token = try await authenticate()
     do throws(AttemptFailure) {
       let stream = try await LineStream.open(
         "/v3/watch", body: Array(body.utf8)[...], at: endpoint, on: client.group,
         connectTimeout: client.configuration.connectTimeout, patience: Limits.etcdSilence,
-        encryption: client.encryption)
+        encryption: client.encryption, authorization: token)
       return EtcdChanges(stream, endpoint)
     } catch {
       throw error.error
@@ -96,7 +137,24 @@ package struct EtcdSource: Sendable {
     _ read: (String, inout JSONScanner, inout Answer) throws(JSONFault) -> Bool,
     into empty: () -> Answer
   ) async throws(ClientError) -> Answer {
-    var request = HTTPRequest(.post, path, body: Array(body.utf8)[...])
+    let (body, token) = (Array(body.utf8), login?.token.withLock { $0 })
+    do throws(ClientError) {
+      return try await send(path, body, token: token, read, into: empty)
+    } catch {
+      // A token expires, and a restart of etcd voids it.
+      guard login != nil, error.code == .badRequest else { throw error }
+      return try await send(path, body, token: try await authenticate(), read, into: empty)
+    }
+  }
+
+  private func send<Answer>(
+    _ path: String, _ body: [UInt8], token: String?,
+    _ read: (String, inout JSONScanner, inout Answer) throws(JSONFault) -> Bool,
+    into empty: () -> Answer
+  ) async throws(ClientError) -> Answer {
+    var request = HTTPRequest(.post, path, body: body[...])
+    // etcd 3.4 takes the token without a scheme only.
+    if let token { request.headers = [("Authorization", token)] }
     request.takesTimeout = false
     return try await client.perform(request, .read) { reply throws(ReplyFault) in
       try ReplyReader.document(reply.body) { scanner throws(JSONFault) in

@@ -29,6 +29,8 @@ enum EtcdText {
       case "key": item.key = try scanner.readBase64()
       case "value": item.value = try scanner.readBase64()
       case "lease": item.lease = try number(&scanner)
+      case "create_revision": item.createRevision = try number(&scanner)
+      case "version": item.version = try number(&scanner)
       case "mod_revision": item.revision = try number(&scanner)
       default: return false
       }

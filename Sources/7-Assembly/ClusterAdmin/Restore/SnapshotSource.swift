@@ -49,8 +49,17 @@ package struct SnapshotSource {
       descriptor = reader.descriptor
       size = reader.size
     } catch {
-      throw Self.failure(error, path)
+      guard Self.isFromEtcd(files, name) else { throw Self.failure(error, path) }
+      throw CommandFailure(
+        "\(path) is a snapshot of etcd, not of Quoin. To import its keys, restore it with `etcdutl "
+          + "snapshot restore`, start an etcd on the result, and run `kvctl import --from-etcd "
+          + "HOST:2379`", status: .usage)
     }
+  }
+
+  /// etcd's snapshot is a bbolt database, whose magic number follows the first page's header.
+  private static func isFromEtcd(_ files: PosixFileSystem, _ name: String) -> Bool {
+    (try? files.open(name).read(4, at: 16)) == [0xed, 0xda, 0x0c, 0xed]
   }
 
   /// Checks every byte, those too that only stand in for others.

@@ -2,6 +2,7 @@ package import AdminSupport
 internal import BinaryCodec
 internal import ClientProtocol
 package import KeyValueClient
+internal import RaftTypes
 
 /// Copies the keys and leases of an etcd, and optionally follows its changes.
 package struct EtcdImport: Sendable {
@@ -15,26 +16,53 @@ package struct EtcdImport: Sendable {
   /// Everything up to this revision of etcd's is here.
   private(set) var revision: UInt64 = 0
   private let monitor: any ProgressMonitor
+  /// Whether the cluster's level lets keys keep their create revisions and versions.
+  private let keepsOrigins: Bool
 
   /// Checks that the etcd responds, and raises the cluster's revision far above etcd's.
   package init(
-    from endpoint: Endpoint, encryption: ClientEncryption, to client: KeyValueClient,
+    from endpoint: Endpoint, encryption: ClientEncryption, login: EtcdSource.Login?,
+    to client: KeyValueClient,
     monitor: any ProgressMonitor
   ) async throws {
-    source = EtcdSource(endpoint, deadline: .seconds(5), encryption: encryption)
+    source = EtcdSource(endpoint, deadline: .seconds(5), encryption: encryption, login: login)
     leases = CopiedLeases(source, client)
     self.client = client
     self.monitor = monitor
     let newest: UInt64
+    do throws(ClientError) { try await source.authenticate() } catch
+      where error.code == .badRequest
+    {
+      throw CommandFailure(
+        "etcd at \(endpoint) rejects --etcd-user: the name or password is wrong, or authentication "
+          + "is not enabled there", status: .usage)
+    } catch {
+      throw Self.unreachable(endpoint, error)
+    }
     do throws(ClientError) {
       newest = try await source.page(from: [0], at: 0, limit: 1).revision
     } catch {
+      guard error.code == .badRequest else { throw Self.unreachable(endpoint, error) }
+      let advice =
+        login == nil
+        ? "If it has authentication enabled, give --etcd-user; for TLS give --etcd-cacert"
+        : "The user of --etcd-user needs read permission for every key"
       throw CommandFailure(
-        "no etcd answers at \(endpoint): \(error.message). It must be 3.4 or newer and want no "
-          + "password; for TLS give --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable
-      )
+        "etcd at \(endpoint) rejects a read of all keys. \(advice)", status: .usage)
+    }
+    keepsOrigins = try await client.status().level >= Level(4)
+    if !keepsOrigins {
+      monitor.warn(
+        "below cluster level 4, keys lose their creation order, and a lock's waiter can become its "
+          + "holder; run `kvctl cluster upgrade` and repeat the import to keep it")
     }
     try await client.raiseRevision(to: Self.revision(above: newest))
+  }
+
+  private static func unreachable(_ endpoint: Endpoint, _ error: ClientError) -> CommandFailure {
+    CommandFailure(
+      "no etcd answers at \(endpoint): \(error.message). It must be 3.4 or newer; for TLS give "
+        + "--etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable)
   }
 
   /// Copies all keys.
@@ -196,6 +224,10 @@ package struct EtcdImport: Sendable {
         monitor.warn("skipped \(rejection)")
         skipped += 1
         return nil
+      }
+      if keepsOrigins, item.createRevision > 1, item.version > 0 {
+        write.origin = KeyOrigin(
+          createRevision: Revision(item.createRevision), version: item.version)
       }
       guard item.lease != 0 else { return write }
       // A key whose lease has expired is about to be deleted there.

@@ -11,6 +11,7 @@ struct WriteBatch {
     /// Nil: the key is deleted.
     let value: Bytes?
     var lease: LeaseID?
+    var origin: KeyOrigin?
     /// The revision that the key must still have, 0 if it must not exist; nil: any.
     var expected: Revision?
 
@@ -53,6 +54,8 @@ struct WriteBatch {
     guard let value = write.value else {
       return transaction.success.append(.delete(Delete(range: .key(write.key))))
     }
-    transaction.success.append(.put(Put(key: write.key, value: value, lease: write.lease)))
+    var put = Put(key: write.key, value: value, lease: write.lease)
+    put.origin = write.origin
+    transaction.success.append(.put(put))
   }
 }

@@ -31,13 +31,20 @@ struct ImportCommand: AsyncParsableCommand {
   var etcdCert: String?
   @Option(help: ArgumentHelp("Private key of --etcd-cert.", valueName: "file"))
   var etcdKey: String?
+  @Option(
+    help: ArgumentHelp(
+      "User of etcd that may read all keys. Prompts for the password if it is omitted.",
+      valueName: "name[:password]"))
+  var etcdUser: String?
+
   @OptionGroup var load: LoadCommand
 
   func validate() throws {
     guard let fromEtcd else {
       guard !follow else { throw ValidationError("--follow goes with --from-etcd.") }
-      guard (etcdCacert ?? etcdCert ?? etcdKey) == nil else {
-        throw ValidationError("--etcd-cacert, --etcd-cert and --etcd-key go with --from-etcd.")
+      guard (etcdCacert ?? etcdCert ?? etcdKey ?? etcdUser) == nil else {
+        throw ValidationError(
+          "--etcd-user, --etcd-cacert, --etcd-cert and --etcd-key go with --from-etcd.")
       }
       return
     }
@@ -69,8 +76,15 @@ struct ImportCommand: AsyncParsableCommand {
     let encryption = ClientEncryption(
       authority: try etcdCacert.map(Dialing.text), certificate: try etcdCert.map(Dialing.text),
       key: try etcdKey.map(Dialing.text))
+    let login = try etcdUser.map { text in
+      // Never from $QUOIN_PASSWORD_FILE, which holds the password of another cluster.
+      let (user, password) =
+        try text.contains(":")
+        ? SignIn.nameAndPassword(text) : (text, Terminal.askSecret("etcd password of \(text): "))
+      return EtcdSource.Login(user: user, password: password)
+    }
     let work = try await EtcdImport(
-      from: source, encryption: encryption, to: client,
+      from: source, encryption: encryption, login: login, to: client,
       monitor: TerminalMonitor())
     Interruption.watch()
     try await work.run(following: follow) { line in
