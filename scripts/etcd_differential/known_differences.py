@@ -32,13 +32,23 @@ def documented_response(path: str, request: Message, quoin: Message) -> str | No
 def request_for_etcd(path: str, request: Message) -> Message:
     """Row "range with a negative `revision` in a transaction": it reads the latest revision."""
 
+    def explicit(query: Message) -> Message:
+        """Row "`limit` with a `sort_target` but no `sort_order`": it sorts first."""
+        if query.get("sort_target") in SORT_FIELDS and query.get("sort_order", "NONE") == "NONE":
+            return query | {"sort_order": "ASCEND"}
+        return query
+
     def rewrite(operation: Message) -> Message:
+        if "request_range" in operation:
+            operation = {"request_range": explicit(operation["request_range"])}
         if "request_txn" in operation:
             return {"request_txn": request_for_etcd(path, operation["request_txn"])}
         if operation.get("request_range", {}).get("revision", 0) < 0:
             return {"request_range": operation["request_range"] | {"revision": 0}}
         return operation
 
+    if path == "kv/range":
+        return explicit(request)
     if path != "kv/txn":
         return request
     return request | {b: [rewrite(op) for op in request[b]] for b in BRANCHES if b in request}
