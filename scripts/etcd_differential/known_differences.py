@@ -61,6 +61,16 @@ def expected_response(path: str, request: Message, etcd: Message) -> Message:
     return etcd
 
 
+def reports_another_error(request: Message, etcd: Message, quoin: Message) -> bool:
+    """Row "a request with several errors": etcd checks leases before keys and revisions."""
+    if "lease not found" not in str(etcd.get("error")):
+        return False
+    error = str(quoin.get("error"))
+    if "key not found" in error:
+        return "ignore_value" in str(request) or "ignore_lease" in str(request)
+    return "required revision" in error and "'revision'" in str(request)
+
+
 def without_tie_order(request: Message, response: Message) -> list[Message]:
     """Row "ties in a sorted range": etcd's order is arbitrary, and so is what a limit keeps."""
     kvs: list[Message] = response["kvs"]

@@ -33,6 +33,7 @@ class SeedRun:
         self.compared = 0
         self.pending = ""
         self.known: Counter[str] = Counter()
+        self.compacted_at_zero = False
         self.watches: list[Watch] = []
         self.renewed: dict[int, float] = {}
 
@@ -102,6 +103,15 @@ class SeedRun:
         self.pending = self.pending.replace("Quoin", "etcd", 1)
         etcd = self.etcd.call(path, known_differences.request_for_etcd(path, request))
         etcd = known_differences.expected_response(path, request, etcd)
+        if known_differences.reports_another_error(request, etcd, quoin):
+            self.known["a request with several errors"] += 1
+            return etcd
+        if path == "kv/compaction" and request.get("revision") == 0 and "error" not in etcd:
+            self.compacted_at_zero = True
+        # Row "Hash, HashKV": etcd then reports 0, or the -1 that it cached for revision 0.
+        stale = self.compacted_at_zero and etcd.get("compact_revision", "0") in ("0", "-1")
+        if stale and path == "maintenance/hashkv" and "compact_revision" in quoin:
+            etcd["compact_revision"] = quoin["compact_revision"]
         if path in ("lease/grant", "lease/keepalive") and "error" not in etcd:
             self.renewed[request["ID"]] = began
         if path == "lease/timetolive" and "grantedTTL" in etcd:
