@@ -124,7 +124,8 @@ extension EndToEnd {
 
     /// Those that work before anybody has signed in.
     private static let open: Set<String> = [
-      "GET /livez", "GET /readyz", "GET /health", "GET /version", "POST /v1/login",
+      "GET /livez", "GET /readyz", "GET /livez/{check}", "GET /readyz/{check}", "GET /health",
+      "GET /version", "POST /v1/login",
       "POST /v3/{key}",
       // The token in it is the right.
       "POST /v1/cluster/join",
