@@ -135,13 +135,20 @@ extension Command: BinaryCoded {
   /// The transaction in an encoded command, if it cannot write and so needs no log entry. One with
   /// an idempotency key, a session or a lock is logged all the same.
   package static func readOnlyTransaction(in bytes: Bytes) -> Transaction? {
-    // After the format version: no flags, and the code of the operation.
-    guard bytes.count > 2, bytes[bytes.startIndex + 1] == 0,
-      bytes[bytes.startIndex + 2] == Code.transaction,
+    guard plainCode(of: bytes) == Code.transaction,
       case .transaction(let transaction)? = (try? Command(decoding: bytes))?.operation,
       transaction.isReadOnly
     else { return nil }
     return transaction
+  }
+
+  /// Whether an encoded command is a put and nothing else. Cheaper than inspecting a decoded one,
+  /// which copies it.
+  package static func isPlainPut(_ bytes: Bytes) -> Bool { plainCode(of: bytes) == Code.put }
+
+  /// The code of the operation, which follows the format version and the flags, if no flag is set.
+  private static func plainCode(of bytes: Bytes) -> UInt8? {
+    bytes.count > 2 && bytes[bytes.startIndex + 1] == 0 ? bytes[bytes.startIndex + 2] : nil
   }
 
   private static func readOperation(

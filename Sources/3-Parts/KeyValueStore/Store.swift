@@ -43,7 +43,7 @@ public struct Store: Sendable {
     apply(decoded: try? Command(decoding: command), at: index, time: time)
   }
 
-  mutating func apply(decoded command: Command?, at index: LogIndex, time: LogTime)
+  mutating func apply(decoded command: consuming Command?, at index: LogIndex, time: LogTime)
     -> CommandResult
   {
     let (elapsed, kept) = (note(index, time), contents.historyCount)

@@ -18,8 +18,9 @@ struct Applier: Sendable {
 
   var count: Int { backlog.count }
   var isEmpty: Bool { backlog.isEmpty }
-  /// The entry that `applyNext` would apply.
-  var next: Entry? { job == nil && !budget.isSpent ? backlog.first : nil }
+  /// The entries that `applyNext` would apply, while `isReady`.
+  var entries: ArraySlice<Entry> { backlog }
+  var isReady: Bool { job == nil && !budget.isSpent }
 
   /// The pause lets the event loop serve its sockets.
   func nextDeadline(after now: Instant) -> Instant {
@@ -32,7 +33,7 @@ struct Applier: Sendable {
     if backlog.isEmpty { backlog = entries[...] } else { backlog += entries }
   }
 
-  /// Applies `next`, or starts a job for it.
+  /// Applies the first entry, or starts a job for it.
   mutating func applyNext(_ entry: Entry, _ node: inout ReplicaState) -> WorkBudget.Outcome {
     let outcome = node.store.apply(entry, within: &budget)
     if case .applied = outcome {
@@ -59,7 +60,7 @@ struct Applier: Sendable {
   mutating func discard() { (backlog, job) = ([], nil) }
 
   private mutating func removeFirst() {
-    backlog = backlog.count == 1 ? [] : backlog.dropFirst()
+    if backlog.count == 1 { backlog = [] } else { backlog = backlog[(backlog.startIndex + 1)...] }
   }
 }
 

@@ -332,7 +332,8 @@ package struct Replica: Sendable {
 
   private mutating func applyBacklog() {
     let before = state.store.appliedIndex
-    while let entry = applier.next {
+    for entry in applier.entries {
+      guard applier.isReady else { break }
       precondition(
         entry.index == state.store.appliedIndex.next,
         "Replica: entry \(entry.position) does not follow \(state.store.appliedIndex)")

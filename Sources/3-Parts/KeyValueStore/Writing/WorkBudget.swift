@@ -30,7 +30,7 @@ extension Store {
     defer { budget.used += 1 + max(0, history - contents.historyCount) }
     guard case .command(let bytes) = entry.payload else { return .applied(apply(entry)) }
     let command = try? Command(decoding: bytes)
-    let work = command.map { contents.work(of: $0, limit: budget.limit) } ?? 0
+    let work = Command.isPlainPut(bytes) ? 0 : contents.work(of: command, limit: budget.limit)
     guard work <= budget.limit else { return .tooLarge }
     let result = apply(decoded: command, at: entry.index, time: entry.logTime)
     budget.used += work + (bytes.count + result.encodedSize) / Limits.bytesPerItem
@@ -41,7 +41,9 @@ extension Store {
 // Upper estimates, which cost no more than a few descents for each operation.
 extension StoreView {
   /// Counting may stop beyond `limit`.
-  fileprivate func work(of command: Command, limit: Int) -> Int {
+  @inline(never)
+  fileprivate func work(of command: Command?, limit: Int) -> Int {
+    guard let command else { return 0 }
     let guardWork = command.lock.map(work) ?? 0
     switch command.operation {
     case .put, .putFor, .add, .compact, .raiseRevision, .session, .settle, .service, .lease(.grant):

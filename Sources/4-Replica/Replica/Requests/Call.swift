@@ -45,12 +45,12 @@ struct Call: Sendable {
   /// An earlier attempt may have been applied, whatever becomes of this one.
   var isResent = false
   /// A transaction that cannot write. It is served like a read.
-  var readOnlyTransaction: Transaction?
+  var readOnly: ReadOnlyTransaction?
 
   /// Whether it may have had an effect although no answer came.
   var hasEffect: Bool {
     switch call.request {
-    case .write: readOnlyTransaction == nil
+    case .write: readOnly == nil
     case .changeMembership, .raiseLevel, .transferLeadership, .takeSnapshot: true
     case .read, .clusterStatus, .membership, .watch, .awaitChange, .examine, .services: false
     }
@@ -59,7 +59,7 @@ struct Call: Sendable {
   /// Whether doing it twice may differ from doing it once.
   var isWrite: Bool {
     switch call.request {
-    case .write: readOnlyTransaction == nil
+    case .write: readOnly == nil
     case .changeMembership: true
     case .read, .raiseLevel, .transferLeadership, .takeSnapshot, .clusterStatus, .membership,
       .watch, .awaitChange, .examine, .services:
@@ -118,7 +118,7 @@ struct Call: Sendable {
   }
 
   func readDenial(_ node: inout ReplicaState) -> StoreRefusal? {
-    guard let transaction = readOnlyTransaction else {
+    guard let transaction = readOnly?.transaction else {
       return node.store.refusal(of: call.request, by: call.caller)
     }
     return node.store.refusal(of: transaction, by: call.caller)
@@ -135,4 +135,11 @@ struct Call: Sendable {
       }
     return needsState && node.core.isLeader && !node.hasAppliedInTerm
   }
+}
+
+/// On the heap, because every call is copied several times and few have one.
+final class ReadOnlyTransaction: Sendable {
+  let transaction: Transaction
+
+  init(_ transaction: Transaction) { self.transaction = transaction }
 }

@@ -65,7 +65,7 @@ struct Requests: Sendable {
     let timeout = TimeSpan.milliseconds(UInt64(max(1, wanted)))
     var call = Call(call: call, origin: origin, deadline: node.now + timeout, stage: .offered)
     if case .write(let command) = call.call.request {
-      call.readOnlyTransaction = Command.readOnlyTransaction(in: command)
+      call.readOnly = Command.readOnlyTransaction(in: command).map(ReadOnlyTransaction.init)
     }
     route(calls.add(call), call, &node)
   }
@@ -79,7 +79,7 @@ struct Requests: Sendable {
     switch call.call.request {
     case .read(_, let consistency), .examine(_, let consistency):
       read(ticket, call, consistency, &node)
-    case .write where call.readOnlyTransaction != nil:
+    case .write where call.readOnly != nil:
       read(ticket, call, call.call.transactionConsistency, &node)
     case .write(let command) where node.core.isLeader: write(ticket, command, call, &node)
     case .clusterStatus:
@@ -250,7 +250,7 @@ struct Requests: Sendable {
     if node.store.asksWhoCalls, let denial = call.readDenial(&node) {
       return deliver(.failed(ClientError(denial)), to: call.origin, &node)
     }
-    if let transaction = call.readOnlyTransaction {
+    if let transaction = call.readOnly?.transaction {
       guard node.store.isScan(transaction) else {
         return deliver(.written(node.store.evaluate(transaction)), to: call.origin, &node)
       }
