@@ -37,8 +37,9 @@ public struct ClientConfiguration: Sendable {
     self.credentials = credentials
   }
 
-  /// The header that says as whom is asked; nil: nobody says it.
-  var authorization: String? { (credentials ?? (isForeign ? nil : .ofProcess))?.authorization }
+  var effectiveCredentials: ClientCredentials? { credentials ?? (isForeign ? nil : .ofProcess) }
+  /// The `Authorization` header.
+  var authorization: String? { effectiveCredentials?.authorization }
   /// The endpoints are another system's, which must not learn this process's password.
   var isForeign = false
 

@@ -1,9 +1,9 @@
 internal import JSONText
 internal import Synchronization
 
-/// As whom a client asks, where users must sign in.
+/// How a client authenticates.
 public enum ClientCredentials: Hashable, Sendable {
-  /// Sent with each request; the nodes remember for some minutes that it is right.
+  /// A client that stays in use exchanges it for a token, and renews that as needed.
   case password(user: String, password: String)
   /// From `POST /v1/login`.
   case token(String)

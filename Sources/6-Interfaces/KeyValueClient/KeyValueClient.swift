@@ -30,6 +30,7 @@ public final class KeyValueClient: Sendable {
   let group: any EventLoopGroup
   let preference = Preference()
   let names = OperationNames()
+  let tokens = TokenCache()
   private let inFlight = Mutex(0)
 
   /// Connects to nothing yet.

@@ -47,6 +47,13 @@ enum Limits {
   /// for some 500 a second of all its clients.
   static let namesPerSecond = 20
   static let namesAtOnce = 1000
+  /// A client with a password logs in once it has been in use for this long, which spares a single
+  /// command the extra request.
+  static let firstLogin: Duration = .milliseconds(500)
+  /// A login fails for as long as authentication is disabled.
+  static let loginRetry: Duration = .seconds(60)
+  /// Well within a token's twelve hours, because an expired one is audited as a denied attempt.
+  static let tokenRenewal: Duration = .seconds(3600)
   /// How long a client gives no names when the cluster did not take one.
   static let pauseOfNames: Duration = .seconds(60)
 }

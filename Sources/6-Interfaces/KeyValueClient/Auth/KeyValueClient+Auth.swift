@@ -8,11 +8,7 @@ extension KeyValueClient {
   /// Exchanges a password for a token, to use as `ClientCredentials.token`. The token expires after
   /// twelve hours, or when the user's password or permissions change.
   public func signIn(user: String, password: String) async throws(ClientError) -> String {
-    let request = HTTPRequest(post: "/v1/login") { json in
-      json.member("user", user)
-      json.member("password", password)
-    }
-    return try await read(request, ReplyReader.token).0
+    try await read(.login(user: user, password: password), ReplyReader.token).0
   }
 
   /// Whether authentication is enabled, and which user this client is.
@@ -53,6 +49,15 @@ extension KeyValueClient {
     var probe = HTTPRequest(.get, "/readyz")
     probe.takesTimeout = false
     return (try? await perform(probe, .read) { _ in }) != nil
+  }
+}
+
+extension HTTPRequest {
+  static func login(user: String, password: String) -> HTTPRequest {
+    HTTPRequest(post: "/v1/login") { json in
+      json.member("user", user)
+      json.member("password", password)
+    }
   }
 }
 

@@ -35,16 +35,23 @@ extension KeyValueClient {
     var name = effect.takesName ? names.next(at: clock.now) : given
     var outage = Outage(configuration)
     while true {
-      let (endpoint, began, used) = (itinerary.current, clock.now, configuration.authorization)
+      let (endpoint, began) = (itinerary.current, clock.now)
+      let credentials = configuration.effectiveCredentials
+      let used = tokens.authorization(for: credentials)
       let failure: AttemptFailure
       do throws(AttemptFailure) {
         let answer = try await attempt(
-          request.named(name), at: endpoint, until: deadline, decode)
+          request.named(name).signed(used), at: endpoint, until: deadline, decode)
         preference.answered(endpoint, at: clock.now)
+        logInIfDue(with: credentials, at: endpoint)
         outage.end()
         return answer
       } catch let caught {
         failure = caught
+      }
+      if failure.error.code == .unauthenticated, used != credentials?.authorization {
+        tokens.discard(used)
+        continue
       }
       if configuration.reloadsCredentials(after: failure.error, used: used) { continue }
       if name != nil, !isUnknown, failure.mayBeOfName {
@@ -97,6 +104,19 @@ extension KeyValueClient {
     try await perform(request, .write(ifUnknown: ifUnknown)) { _ in }
   }
 
+  /// Logs in at a node that has just accepted the password. No request waits for it.
+  private func logInIfDue(with credentials: ClientCredentials?, at endpoint: Endpoint) {
+    guard let credentials, case .password(let user, let password) = credentials,
+      !configuration.isForeign, tokens.isLoginDue(with: credentials, at: .now)
+    else { return }
+    Task {
+      let token = try? await attempt(
+        .login(user: user, password: password), at: endpoint, until: .now + configuration.deadline
+      ) { reply throws(ReplyFault) in try ReplyReader.document(reply.body, ReplyReader.token) }
+      if let token { tokens.store(token, for: credentials, at: .now) }
+    }
+  }
+
   private func advance(_ itinerary: inout Itinerary, after error: ClientError) {
     let failed = itinerary.current
     preference.failed(failed)
@@ -107,9 +127,10 @@ extension KeyValueClient {
   private func areNamesHeeded(until deadline: ContinuousClock.Instant) async -> Bool {
     if names.areKnown { return true }
     for endpoint in configuration.endpoints where deadline > .now {
-      let status = try? await attempt(
-        HTTPRequest(.get, "/v1/cluster"), at: endpoint, until: deadline
-      ) { reply throws(ReplyFault) in
+      let request = HTTPRequest(.get, "/v1/cluster")
+        .signed(tokens.authorization(for: configuration.effectiveCredentials))
+      let status = try? await attempt(request, at: endpoint, until: deadline) {
+        reply throws(ReplyFault) in
         try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
           try ReplyReader.clusterStatus(&scanner)
         }
@@ -138,9 +159,7 @@ extension KeyValueClient {
         endpoint, connectTimeout: min(configuration.connectTimeout, left))
       let patience = max(
         .milliseconds(1), min(configuration.replyTimeout + request.wait, deadline - .now))
-      reply = try await exchange(
-        request.bounded(by: patience).signed(configuration.authorization), on: connection,
-        within: patience)
+      reply = try await exchange(request.bounded(by: patience), on: connection, within: patience)
       pool.giveBack(connection)
     } catch let failure {
       throw AttemptFailure(failure, at: endpoint)
