@@ -18,32 +18,38 @@ enum DialingNode {
     return file.flatMap { UInt64($0.dropFirst().prefix(while: \.isNumber)) }.map { NodeID($0) }
   }
 
-  /// As /proc/net/tcp writes it, but without leading zeros.
   private static func address(
     of socket: Int32,
     _ lookUp: (Int32, UnsafeMutablePointer<sockaddr>?, UnsafeMutablePointer<socklen_t>?) -> Int32
-  ) -> [UInt32?]? {
+  ) -> sockaddr_in? {
     var (address, size) = (sockaddr_in(), socklen_t(MemoryLayout<sockaddr_in>.size))
     let code = withUnsafeMutablePointer(to: &address) {
       $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { lookUp(socket, $0, &size) }
     }
-    return code == 0 ? [address.sin_addr.s_addr, UInt32(address.sin_port.bigEndian)] : nil
+    return code == 0 ? address : nil
   }
 
-  private static func inode(local: [UInt32?], remote: [UInt32?]) -> String? {
-    let parse = { (field: ArraySlice<UInt8>) in
-      field.split(separator: UInt8(ascii: ":")).map {
-        UInt32(String(decoding: $0, as: UTF8.self), radix: 16)
-      }
-    }
-    for line in TextFile.bytes(of: "/proc/net/tcp").split(separator: UInt8(ascii: "\n")) {
-      let fields = line.split(separator: UInt8(ascii: " "))
-      guard fields.count > 9, parse(fields[1]) == local, parse(fields[2]) == remote else {
-        continue
-      }
-      return "socket:[\(String(decoding: fields[9], as: UTF8.self))]"
-    }
-    return nil
+  /// Looks up one socket with sock_diag(7). Reading all of /proc/net/tcp takes so long on a busy
+  /// machine that the handshakes behind it time out, and are dialed again.
+  private static func inode(local: sockaddr_in, remote: sockaddr_in) -> String? {
+    let (sockDiag, byFamily, isRequest): (Int32, UInt32, UInt32) = (4, 20, 1)
+    let netlink = socket(AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), sockDiag)
+    guard netlink >= 0 else { return nil }
+    defer { close(netlink) }
+    // An nlmsghdr and an inet_diag_req_v2, in little-endian words.
+    let header: [UInt32] = [72, byFamily | isRequest << 16, 0, 0]
+    let filter: [UInt32] = [UInt32(AF_INET) | UInt32(IPPROTO_TCP) << 8, .max]
+    let ports = UInt32(local.sin_port) | UInt32(remote.sin_port) << 16
+    let id: [UInt32] = [
+      ports, local.sin_addr.s_addr, 0, 0, 0, remote.sin_addr.s_addr, 0, 0, 0, 0, .max, .max,
+    ]
+    // The inode is the last word of the inet_diag_msg.
+    var response = [UInt32](repeating: 0, count: 22)
+    guard send(netlink, header + filter + id, 72, 0) == 72,
+      recv(netlink, &response, 88, Int32(MSG_DONTWAIT)) == 88, response[1] & 0xffff == byFamily,
+      response[21] != 0
+    else { return nil }
+    return "socket:[\(response[21])]"
   }
 
   private static func descendants(of pid: String) -> [String] {

@@ -68,10 +68,11 @@ package struct LiveRun: Sendable {
   private func drive(
     _ nodes: LiveNodes, _ client: KeyValueClient, _ dice: inout Dice
   ) async throws -> LiveVerdict {
+    let stores = try await Load.connect(to: nodes)
     let watch = Stopwatch()
     let recording = Recording(watch)
     let nemesis = Nemesis(options.nemeses, on: nodes, client: client, watch)
-    let load = Load(options.workload.make(), nodes, recording)
+    let load = Load(options.workload.make(), stores, recording)
     let faultsEnd = UInt64(max(1, options.seconds - options.recovery)) * 1_000_000_000
     let (nemesisDice, loadDice) = (dice.split(), dice.split())
     // Another version may not have etcd's API.

@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Determinism
 internal import Histories
 internal import KeyValueClient
@@ -9,16 +10,28 @@ struct Load: Sendable {
   private let workload: any Workload
   private let clients: [LiveClient]
 
-  init(_ workload: any Workload, _ nodes: LiveNodes, _ recording: Recording) {
+  init(_ workload: any Workload, _ stores: [KeyValueClient], _ recording: Recording) {
     self.workload = workload
-    let doors = nodes.ids.map(nodes.endpoint) + (nodes.virtualAddress.map { [$0] } ?? [])
-    clients = (doors + doors).enumerated().map { number, door in
-      let store = nodes.client(
-        at: [door], asRoot: false, deadline: .seconds(2), replyTimeout: .seconds(1))
-      return LiveClient(
-        process: .client(Int64(number)), store: store,
-        recording: recording)
+    clients = stores.enumerated().map { number, store in
+      LiveClient(process: .client(Int64(number)), store: store, recording: recording)
     }
+  }
+
+  /// Returns when every client has been served once. Each node must verify the password first,
+  /// which on a busy machine would last into the faults and leave them without load.
+  static func connect(to nodes: LiveNodes) async throws(LiveFailure) -> [KeyValueClient] {
+    let endpoints = nodes.ids.map(nodes.endpoint) + (nodes.virtualAddress.map { [$0] } ?? [])
+    let stores = (endpoints + endpoints).map {
+      nodes.client(at: [$0], asRoot: false, deadline: .seconds(2), replyTimeout: .seconds(1))
+    }
+    let deadline = ContinuousClock.now + .seconds(30)
+    for store in stores {
+      while (try? await store.text("a/none") ?? "") == nil {
+        guard .now < deadline else { throw LiveFailure("a client is not served before the faults") }
+        try? await Task.sleep(for: .milliseconds(50))
+      }
+    }
+    return stores
   }
 
   var complaints: [String] { workload.complaints }
