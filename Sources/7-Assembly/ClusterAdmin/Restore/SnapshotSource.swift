@@ -49,17 +49,24 @@ package struct SnapshotSource {
       descriptor = reader.descriptor
       size = reader.size
     } catch {
-      guard Self.isFromEtcd(files, name) else { throw Self.failure(error, path) }
-      throw CommandFailure(
-        "\(path) is a snapshot of etcd, not of Quoin. To import its keys, restore it with `etcdutl "
-          + "snapshot restore`, start an etcd on the result, and run `kvctl import --from-etcd "
-          + "HOST:2379`", status: .usage)
+      try Self.rejectEtcdSnapshot(at: path)
+      throw Self.failure(error, path)
     }
   }
 
-  /// etcd's snapshot is a bbolt database, whose magic number follows the first page's header.
-  private static func isFromEtcd(_ files: PosixFileSystem, _ name: String) -> Bool {
-    (try? files.open(name).read(4, at: 16)) == [0xed, 0xda, 0x0c, 0xed]
+  /// Throws instructions for importing the file if it is a snapshot of etcd.
+  package static func rejectEtcdSnapshot(at path: String) throws(CommandFailure) {
+    let absolute = FilePath(try Paths.absolute(path))
+    guard FileKind.of(absolute.string) != .stream, let name = absolute.lastComponent?.string else {
+      return
+    }
+    let files = PosixFileSystem(root: absolute.removingLastComponent().string, access: .readOnly)
+    // It is a bbolt database, whose magic number follows the first page's header.
+    guard (try? files.open(name).read(4, at: 16)) == [0xed, 0xda, 0x0c, 0xed] else { return }
+    throw CommandFailure(
+      "\(path) is a snapshot of etcd, not of Quoin. To import its keys, restore it with `etcdutl "
+        + "snapshot restore`, start an etcd on the result, and run `kvctl import --from-etcd "
+        + "HOST:2379`", status: .usage)
   }
 
   /// Checks every byte, those too that only stand in for others.

@@ -59,6 +59,7 @@ struct ImportCommand: AsyncParsableCommand {
 
   func run() async throws {
     guard let endpoint = fromEtcd.flatMap({ Endpoint($0) }) else {
+      try SnapshotSource.rejectEtcdSnapshot(at: load.file)
       var load = load
       load.format = load.format ?? .ndjson
       return try await load.run()
