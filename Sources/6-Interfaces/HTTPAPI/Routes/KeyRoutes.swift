@@ -46,7 +46,7 @@ enum KeyRoutes {
         throw .badRequest("ttl gives the key a lease of its own: leave lease and conditions out")
       }
       guard timeToLive >= Limits.leaseMilliseconds else {
-        throw .badRequest("ttl is a second at least, as 30s")
+        throw .badRequest("ttl must be at least 1s; a number without a unit is in milliseconds")
       }
       return .write(
         .putFor(put, timeToLive: timeToLive),
