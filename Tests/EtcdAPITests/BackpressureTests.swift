@@ -153,6 +153,53 @@ struct BackpressureTests {
     #expect(try messages.map { try fields($0).numbers.count { $0 == 11 } } == [800])
   }
 
+  /// A stream with so many watches of the whole history.
+  private func watch(_ count: Int) -> HTTP2StreamID {
+    var create = FieldWriter()
+    create.write(1) {
+      $0.append(raw: list)
+      $0.write(3, Int64(1))
+    }
+    let id = wire.begin("/etcdserverpb.Watch/Watch")
+    for _ in 0..<count { wire.send(create.bytes, on: id, isLast: false) }
+    return id
+  }
+
+  private func events(on id: HTTP2StreamID) throws -> Int {
+    try (wire.hear()[id]?.messages ?? []).reduce(0) {
+      try $0 + fields($1).numbers.count { $0 == 11 }
+    }
+  }
+
+  @Test("watches that nobody reads take bounded memory, and miss nothing", .optimized)
+  func unreadEvents() throws {
+    let id = watch(40)
+    _ = try wire.hear()
+    #expect((1...Limits.streamEventBytes).contains(wire.server.events.used))
+    wire.allow(1 << 30, on: id)
+    #expect(try events(on: id) == 40 * 300)
+    #expect(wire.server.events.used == 0)
+  }
+
+  @Test("a watch stream that nobody reads is reset only when another needs its memory", .optimized)
+  func stalledEvents() throws {
+    wire.server.events = Admission(capacity: 4 << 20)
+    let stalled = watch(1)
+    func wait() throws {
+      for _ in 0..<4 {
+        _ = try wire.ask("/etcdserverpb.KV/Range", Self.range("none"))
+        wire.pass(seconds: 10)
+      }
+    }
+    try wait()
+    let reading = watch(1)
+    wire.allow(1 << 30, on: reading)
+    #expect(try events(on: reading) == 0 && wire.resets.isEmpty)
+    wire.pass(seconds: 10)
+    #expect(try events(on: reading) == 300 && wire.resets == [stalled])
+    #expect(wire.server.events.used == 0)
+  }
+
   @Test("work starts in order, and what exceeds the capacity runs alone")
   func admission() {
     let admission = Admission(capacity: 10)

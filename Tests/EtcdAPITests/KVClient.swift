@@ -24,6 +24,8 @@ final class KVClient: CallOutput {
     response = MessageEncoder.bytes(of: message)
   }
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) { body() }
+  func abort() { end(Status(.unavailable, "aborted")) }
+
   func end(_ status: Status) { self.status = status }
 
   /// The client gives up the call that is under way.

@@ -51,6 +51,25 @@ struct WatchTests {
     #expect(table[2]?.position.revision == Revision(9))
   }
 
+  @Test("a write with many watchers reaches a few in each step, and each of them once")
+  func manyWatchers() {
+    var (trio, leader, _) = Trio.led { $0.limits.workAtOnce = 10 }
+    for tag in 1...100 as ClosedRange<UInt64> {
+      follow(&trio, leader, query("a"), tag: tag)
+      #expect(told(&trio, leader, tag: tag) == [])
+    }
+    _ = trio.call(leader, .put("a", String(repeating: "x", count: 10_000)))
+    var served = trio[leader].news.values.count { !$0.isEmpty }
+    #expect(served < 50)
+    for _ in 0..<100 {
+      trio.step(leader)
+      let now = trio[leader].news.values.count { !$0.isEmpty }
+      #expect(now - served <= 2)
+      served = now
+    }
+    for tag in 1...100 as ClosedRange<UInt64> { #expect(told(&trio, leader, tag: tag) == ["a"]) }
+  }
+
   @Test("every node tells what it applies, and nothing of other keys", arguments: [true, false])
   func changes(atLeader: Bool) {
     var (trio, leader, followers) = Trio.led()

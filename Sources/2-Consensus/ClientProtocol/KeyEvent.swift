@@ -23,6 +23,15 @@ public struct KeyEvent: Hashable, Sendable {
     case .delete(let key): key
     }
   }
+
+  /// Bytes of its keys and values.
+  package var size: Int {
+    let previous = previous.map { $0.key.count + $0.value.count } ?? 0
+    switch kind {
+    case .put(let item): return previous + item.key.count + item.value.count
+    case .delete(let key): return previous + key.count
+    }
+  }
 }
 
 /// What one revision did to the keys that are watched.
@@ -38,6 +47,9 @@ public struct RevisionEvents: Hashable, Sendable {
     self.events = events
     self.isPart = isPart
   }
+
+  /// About the memory that its events take, encoded or not.
+  package var size: Int { events.reduce(0) { $0 + 64 + $1.size } }
 }
 
 /// Which changes a client wants to hear of.

@@ -77,6 +77,7 @@ package struct Replica: Sendable {
     state.wallClock = wallClock
     address.passTime(&state)
     applier.beginStep(work: state.settings.limits.workAtOnce)
+    watches.beginStep(&state)
     for input in inputs { take(input) }
     if !applier.isEmpty { applyBacklog() }
     passDeadlines()
@@ -96,7 +97,8 @@ package struct Replica: Sendable {
 
   private mutating func nextDeadline() -> Instant {
     var next = min(state.core.nextDeadline, requests.nextDeadline, address.nextDeadline)
-    next = min(next, fitness.nextDeadline(after: state.now), watches.nextDeadline)
+    next = min(next, fitness.nextDeadline(after: state.now))
+    next = min(next, watches.nextDeadline(after: state.now))
     next = min(next, statuses.nextDeadline, state.stopDeadline ?? .distantFuture)
     next = min(next, snapshots.nextDeadline(&state), permissions.nextDeadline)
     next = min(next, applier.nextDeadline(after: state.now))

@@ -24,6 +24,8 @@ package final class EtcdServer {
   let calls = Admission(capacity: Limits.runningBytes)
   let responses = Admission(capacity: Limits.nodeResponseBytes)
   let documents = Admission(capacity: Limits.nodeDocumentBytes)
+  /// See `Limits.nodeEventBytes`; tests choose less.
+  var events = Admission(capacity: Limits.nodeEventBytes)
   let chunks: ChunkScheduler
   /// In the order of `Methods.all`.
   package let statistics = Methods.all.map(MethodStatistics.init)

@@ -44,6 +44,17 @@ enum Limits {
   static let nodeDocumentBytes = 256 << 20
   /// A client that takes nothing of a large response for so long loses it.
   static let secondsUntilStalled = 60
+  /// Events that clients have not received, on one watch stream and on all. Other watches wait, and
+  /// read history later.
+  static let streamEventBytes = 16 << 20
+  static let nodeEventBytes = 256 << 20
+  /// A response up to this size is not counted: each watch has at most one.
+  static let smallEventBytes = 2 << 10
+  /// What a watch that has fallen behind may be sent next: one page of the store.
+  static let eventPageBytes = 4 << 20
+  /// A stream whose client has received nothing for 20 to 30 s is reset if others wait for memory.
+  static let eventCheckInterval = TimeSpan.seconds(10)
+  static let eventChecksUntilStalled = 3
   /// Keys and values in one message of `RangeStream`; clients accept 4 MiB by default.
   static let rangeStreamBytes = 1 << 20
   /// Ranges of one request that are read on the event loop, if each of them is short.

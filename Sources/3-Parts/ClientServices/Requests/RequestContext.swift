@@ -53,7 +53,7 @@ package final class RequestContext {
   /// Runs `cleanup` when the request ends, or now if it has.
   /// - Returns: a closure that unregisters it; call it at most once.
   @discardableResult
-  func onEnd(_ cleanup: @escaping () -> Void) -> () -> Void {
+  package func onEnd(_ cleanup: @escaping () -> Void) -> () -> Void {
     guard !isEnded else {
       cleanup()
       return {}

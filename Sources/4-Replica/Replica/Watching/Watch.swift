@@ -26,6 +26,8 @@ struct Watch: Sendable {
     case waiting
     /// Its changes are being looked up on another thread.
     case searching
+    /// It has changes to be sent, and the step's work is used up.
+    case deferred
   }
 
   let query: WatchQuery

@@ -10,14 +10,35 @@ struct Watches: Sendable {
   private var table = WatchTable()
   /// The hash of the permissions by which the open watches were authorized.
   private var authorizedBy: UInt64 = 0
+  /// The work that this step may still do, in the items of `WorkBudget`. Each watch gets its own
+  /// copy of an event, so one write can cost thousands of times its size.
+  private var budget = 0
+  private var deferred = ChunkedQueue<UInt64>()
 
   /// Changes that are searched on the event loop: some 0.1 ms.
   private static let changesAtOnce = 1000
   /// If one step changes more keys, every watch searches for itself.
   private static let keysAtOnce = 1000
+  private static let bytesPerItem = 2048
 
   var count: Int { table.count }
-  var nextDeadline: Instant { table.nextDeadline }
+
+  /// The pause lets the event loop serve its sockets.
+  func nextDeadline(after now: Instant) -> Instant {
+    deferred.isEmpty ? table.nextDeadline : min(table.nextDeadline, now + .microseconds(100))
+  }
+
+  /// Serves the watches that the previous step left, in order.
+  mutating func beginStep(_ node: inout ReplicaState) {
+    budget = node.settings.limits.workAtOnce
+    while budget > 0, let tag = deferred.first {
+      deferred.removeFirst()
+      deferred.letGo(2)
+      guard table[tag]?.stage == .deferred else { continue }
+      table.update(tag) { $0.stage = .idle }
+      requestNext(tag, &node)
+    }
+  }
 
   // MARK: Clients
 
@@ -99,6 +120,11 @@ struct Watches: Sendable {
       }
       return
     }
+    guard budget > 0 else {
+      table.update(tag) { $0.stage = .deferred }
+      return deferred.append(tag)
+    }
+    budget -= 1
     guard !node.store.hasChanges(after: watch.position, beyond: Self.changesAtOnce) else {
       table.update(tag) { $0.stage = .searching }
       return node.offload(.changes(tag, after: watch.position, watch.query))
@@ -155,6 +181,7 @@ struct Watches: Sendable {
         if page.end.revision < node.store.revision || watch.isOwedProgress { serve(tag, &node) }
         return
       }
+      budget -= page.revisions.reduce(0) { $0 + $1.size } / Self.bytesPerItem
       switch watch.purpose {
       case .events: send(.changes(page.revisions), to: tag, &node)
       case .value(let query): sendValue(query, to: tag, &node)

@@ -27,6 +27,13 @@ final class Admission {
     startWaiting()
   }
 
+  var hasWaiting: Bool { queue.count > withdrawn }
+
+  /// Whether `acquire` would start work of this weight at once.
+  func hasRoom(for weight: Int) -> Bool {
+    !isStarting && !hasWaiting && (used == 0 || used + weight <= capacity)
+  }
+
   /// Returns a permit, or withdraws the request for it.
   func release(_ permit: Permit) {
     if permit.isGranted {

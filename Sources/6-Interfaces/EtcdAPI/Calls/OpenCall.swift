@@ -89,6 +89,12 @@ final class OpenCall: CallOutput {
     close(status.code)
     output?.end(status)
   }
+
+  func abort() {
+    let output = output
+    close(.unavailable)
+    output?.abort()
+  }
 }
 
 /// What a method does with the messages of one call. Its context undoes whatever it starts.
@@ -108,6 +114,8 @@ protocol CallOutput: AnyObject {
   func reserve(_ bytes: Int, _ body: @escaping () -> Void)
   /// Nothing is sent after it.
   func end(_ status: Status)
+  /// Ends the call, and discards the responses that its client has not taken.
+  func abort()
 }
 
 extension CallOutput {

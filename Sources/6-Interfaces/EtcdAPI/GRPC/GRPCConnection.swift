@@ -119,6 +119,11 @@ final class GRPCConnection: ChannelInboundHandler {
     write(.headers(.init(headers: [":status": status], endStream: true)), on: id)
   }
 
+  func reset(_ id: HTTP2StreamID, _ code: HTTP2ErrorCode) {
+    write(.rstStream(code), on: id)
+    remove(id)
+  }
+
   private func remove(_ id: HTTP2StreamID) {
     streams.removeValue(forKey: id)?.remove()
     startBlocked()
@@ -209,10 +214,7 @@ final class GRPCConnection: ChannelInboundHandler {
   func tick() {
     silence += 1
     allowPing(Limits.pingsPerSecond)
-    for stream in Array(streams.values) where stream.isStalled() {
-      write(.rstStream(.cancel), on: stream.id)
-      remove(stream.id)
-    }
+    for stream in Array(streams.values) where stream.isStalled() { reset(stream.id, .cancel) }
     startBlocked()
     if silence == Limits.secondsUntilPing {
       write(.ping(HTTP2PingData(withInteger: 0), ack: false), on: .rootStream)

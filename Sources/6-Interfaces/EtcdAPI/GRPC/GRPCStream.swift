@@ -183,6 +183,9 @@ final class GRPCStream: CallOutput {
     if queue == nil { releaseResponsePermits() }
   }
 
+  // After CANCEL, etcd's client would close its watches instead of resuming them.
+  func abort() { connection.reset(id, .internalError) }
+
   /// Ends a call that would go on.
   func fail(_ status: Status) {
     if let call { call.end(status) } else { end(status) }

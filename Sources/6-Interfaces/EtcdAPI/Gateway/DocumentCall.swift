@@ -153,6 +153,11 @@ extension DocumentCall: CallOutput {
     }
   }
 
+  func abort() {
+    (pieces, deferred) = ([], nil)
+    end(Status(.unavailable, "the client does not read its responses"))
+  }
+
   func end(_ status: Status) {
     guard !isOver else { return }
     guard deferred == nil else { return deferred?.append { self.end(status) } ?? () }

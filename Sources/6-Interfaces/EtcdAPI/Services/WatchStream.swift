@@ -7,6 +7,7 @@ internal import NIOCore
 final class WatchStream: CallHandler {
   let context: CallContext
   let output: any CallOutput
+  let window: EventWindow
   private var watchers: [Int64: Watcher] = [:]
   private var nextID: Int64 = 0
   /// Clients match responses to create requests by their order, so one is served at a time.
@@ -21,6 +22,7 @@ final class WatchStream: CallHandler {
   init(_ context: CallContext, _ output: any CallOutput) {
     self.context = context
     self.output = output
+    window = EventWindow(context, output)
   }
 
   func receive(_ message: Bytes) {
@@ -126,6 +128,8 @@ final class WatchStream: CallHandler {
     owing = Set(watchers.keys)
     for watcher in Array(watchers.values) { watcher.requestProgress() }
   }
+
+  func isOwingProgress(_ id: Int64) -> Bool { owing.contains(id) }
 
   /// A watch has sent everything up to there.
   /// - Returns: whether the client had asked.

@@ -7,7 +7,10 @@ final class Watcher {
   private let id: Int64
   private let request: WatchCreateRequest
   private weak var stream: WatchStream?
-  private let subscription: WatchSubscription
+  private var query: WatchQuery
+  private var subscription: WatchSubscription
+  /// Room for the events that it is about to send.
+  private var share: EventWindow.Share?
   private var isCreated = false
   /// Encoded events of a revision whose others are still to come.
   private var begun: [[UInt8]] = []
@@ -16,9 +19,13 @@ final class Watcher {
     self.id = id
     self.request = request
     self.stream = stream
+    self.query = query
+    subscription = Self.subscribe(query, on: stream)
+  }
+
+  private static func subscribe(_ query: WatchQuery, on stream: WatchStream) -> WatchSubscription {
     // A client that wants to be sent elsewhere says `hasleader`, which its connection enforces.
-    subscription = WatchSubscription(
-      .watch(query), .init(waitsForLeader: true), in: stream.context.request)
+    WatchSubscription(.watch(query), .init(waitsForLeader: true), in: stream.context.request)
   }
 
   func pull() { subscription.next(receive) }
@@ -39,12 +46,14 @@ final class Watcher {
     }
     var response = WatchResponse(header: stream.context.header(of: reply), id: id)
     switch reply.body {
+    case .watching where isCreated: pull()
     case .watching(let revision):
       (isCreated, response.isCreated) = (true, true)
       if request.start == 0 { response.header.revision = revision }
       send(response, on: stream)
       stream.didCreate(id)
-    case .changes(let revisions): tell(revisions, response, on: stream)
+    case .changes(let revisions):
+      if hasRoom(for: revisions, on: stream) { tell(revisions, response, on: stream) }
     case .progress(let revision):
       response.header.revision = revision
       let isAnswer = stream.told(id, upTo: revision)
@@ -85,6 +94,7 @@ final class Watcher {
     if !isCreated {
       stream.send(WatchResponse(header: stream.context.header, id: id, isCreated: true))
     }
+    if let share = share.take() { stream.window.release(share) }
     var response = cancellation
     response.isCancelled = true
     stream.send(response)
@@ -92,6 +102,28 @@ final class Watcher {
   }
 
   // MARK: Events
+
+  /// Without room the events are dropped, and read again when there is.
+  private func hasRoom(for revisions: [RevisionEvents], on stream: WatchStream) -> Bool {
+    guard share == nil, let first = revisions.first else { return true }
+    let bytes = revisions.reduce(0) { $0 + $1.size }
+    guard bytes > Limits.smallEventBytes || revisions.last?.isPart == true else { return true }
+    share = stream.window.take(bytes)
+    guard share == nil else { return true }
+    subscription.cancel()
+    query.from = first.revision
+    let next = EventWindow.Share(bytes: max(bytes, Limits.eventPageBytes))
+    share = next
+    stream.window.wait(for: next) { [weak self] in self?.resume() }
+    return false
+  }
+
+  private func resume() {
+    guard let stream else { return }
+    subscription = Self.subscribe(query, on: stream)
+    if stream.isOwingProgress(id) { requestProgress() }
+    pull()
+  }
 
   /// A revision is told whole, or in parts that say so to who takes them.
   private func tell(
@@ -118,7 +150,13 @@ final class Watcher {
     }
     response.isPart = isPart
     response.events = events
-    send(response, on: stream)
+    // Events can be dropped only between revisions, so the rest of one keeps the share.
+    share?.isSent = true
+    let finished = isPart ? nil : share.take()
+    stream.send(response) { [weak self, window = stream.window] in
+      if let finished { window.release(finished) }
+      self?.pull()
+    }
   }
 
   /// Takes off what is too long for one answer; the rest stays.
@@ -137,15 +175,5 @@ final class Watcher {
     }
     events.removeSubrange(..<start)
     return parts
-  }
-}
-
-extension KeyEvent {
-  var size: Int {
-    let previous = previous.map { $0.key.count + $0.value.count } ?? 0
-    switch kind {
-    case .put(let item): return previous + item.key.count + item.value.count
-    case .delete(let key): return previous + key.count
-    }
   }
 }
