@@ -1,6 +1,7 @@
 """The store of a 5,000-node Kubernetes cluster. load/kubernetes.go sends the requests; this module
 monitors the nodes, refills one and restarts all."""
 
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -75,7 +76,12 @@ def control_plane(cluster: Cluster, setting: Setting) -> Figures:
         load_elections = cluster.settled_term() - term
         time.sleep(max(0, refill_at - time.monotonic()))
         peaks.sample()
-        refill_seconds = _refill(cluster, refilled, serving)
+        try:
+            refill_seconds = _refill(cluster, refilled, serving)
+        except RuntimeError as error:
+            # An overloaded cluster is a result; the other figures show how it fared.
+            print(f"    refill failed: {error}", file=sys.stderr)
+            refill_seconds = None
         figures = generator.read_figures(process)
     figures |= peaks.figures()
     figures |= {
@@ -83,9 +89,10 @@ def control_plane(cluster: Cluster, setting: Setting) -> Figures:
         "load_elections": load_elections,
         "seconds": seconds,
         "objects": setting.kubernetes_objects,
-        "refill_seconds": refill_seconds,
-        "restart_seconds": _restart(cluster),
     }
+    if refill_seconds is None:
+        return figures | {"failed": figures["failed"] + 1}
+    figures |= {"refill_seconds": refill_seconds, "restart_seconds": _restart(cluster)}
     cluster.await_leader()
     found = generator.run(setting.generator, cluster, "count", {"prefix": "/registry/"})["keys"]
     if found != figures["keys"]:
