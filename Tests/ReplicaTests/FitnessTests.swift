@@ -56,6 +56,38 @@ struct FitnessTests {
     #expect(trio.leader == followers[1])
   }
 
+  @Test(
+    "a leader with a stuck disk stays while the others cannot commit", arguments: [true, false])
+  func noSuccessor(isFull: Bool) {
+    var (trio, leader, followers) = Trio.led()
+    for node in [leader, followers[0]] { trio[node].storage.isHeld = true }
+    _ = trio.send(leader, .put("a", "1"))
+    trio.settle()
+    if isFull { trio.step(leader, .diskFull(true)) }
+    trio.pass(.seconds(7))
+    #expect(trio.leader == leader && trio[leader].replica.holdsAddress)
+    #expect(!trio[leader].replica.ownStatus.canStore)
+    trio[followers[0]].storage.isHeld = false
+    trio.pass(.seconds(1))
+    #expect(trio.leader != leader && trio.leader != nil)
+  }
+
+  @Test("a follower whose disk hangs ends its watches", arguments: [true, false])
+  func hungDisk(waitsForLeader: Bool) {
+    var (trio, leader, followers) = Trio.led()
+    var call = ClientCall(.watch(WatchQuery(range: .prefix([0x62]))), timeoutMilliseconds: .max)
+    call.waitsForLeader = waitsForLeader
+    trio.step(followers[0], .subscribe(call, tag: 1), .wantsNews(tag: 1))
+    trio.step(followers[0], .wantsNews(tag: 1))
+    trio[followers[0]].storage.isHeld = true
+    _ = trio.call(leader, .put("a", "1"))
+    trio.pass(.seconds(4))
+    #expect(trio[followers[0]].replica.watchCount == 1)
+    trio.pass(.seconds(2))
+    #expect(trio[followers[0]].replica.watchCount == 0)
+    #expect(trio[followers[0]].replica.ownStatus.remarks == [NodeStatus.diskHungRemark])
+  }
+
   @Test("a link that is down moves the leadership; it comes back only to a link that is up")
   func carrier() throws {
     var (trio, leader, _) = Trio.led()

@@ -76,6 +76,8 @@ public struct NodeStatus: Hashable, Sendable {
   public var reachable: Bool
   /// What a person should know of it, a sentence each; none when all is well.
   public var remarks: [String] = []
+  /// Whether it has `backup.to`; nil if it does not say.
+  public var makesBackups: Bool?
 
   public init(
     id: NodeID, pid: UInt32, clientAddress: String, peerAddress: String, role: Role, term: Term,
@@ -105,6 +107,12 @@ public struct NodeStatus: Hashable, Sendable {
 extension NodeStatus {
   package static let diskFullRemark = "has a full disk, and rejects writes while it leads"
   package static let memoryFullRemark = "is at its memory.limit, and rejects puts while it leads"
+  package static let diskHungRemark = "has a disk that does not respond; check the storage device"
+
+  /// Whether it can store log entries.
+  package var canStore: Bool {
+    reachable && !remarks.contains(Self.diskFullRemark) && !remarks.contains(Self.diskHungRemark)
+  }
 
   package var isOutOfSpace: Bool {
     remarks.contains(Self.diskFullRemark) || remarks.contains(Self.memoryFullRemark)

@@ -7,6 +7,8 @@ struct BallotBarrier: Sendable {
   private var held: [Outbound] = []
   private var ballotsInFlight = 0
 
+  var isWaiting: Bool { ballotsInFlight > 0 }
+
   mutating func save(_ ballot: Ballot, _ node: inout ReplicaState) {
     ballotsInFlight += 1
     node.effects.storage.append(.ballot(ballot))

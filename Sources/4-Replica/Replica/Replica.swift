@@ -383,11 +383,17 @@ package struct Replica: Sendable {
   /// An unfit leader hands over to a fit follower, if there is one. A fit one that has given up its
   /// term's address for good starts the next term.
   private mutating func tendFitness() {
+    fitness.hardStateWaitsSince = ballots.isWaiting ? fitness.hardStateWaitsSince ?? state.now : nil
+    if state.diskIsHung != fitness.isHung(at: state.now) {
+      state.diskIsHung.toggle()
+      watches.endListening(&state)
+    }
     state.core.isFit =
       fitness.isFit(at: state.now, diskIsFull: state.diskIsFull) && !services.isDrained
     guard state.core.isLeader, !state.isStopping, state.now >= fitness.restUntil else { return }
     let needsNewTerm = address.isSpent(in: state.core.term) && state.core.isAtRest
-    guard state.core.isFit ? needsNewTerm : state.core.hasFitSuccessor else { return }
+    guard state.core.isFit ? needsNewTerm : state.core.hasFitSuccessor && canSuccessorCommit
+    else { return }
     fitness.handsOver(at: state.now)
     if !state.core.isFit {
       let problem = fitness.problem(at: state.now, diskIsFull: state.diskIsFull)
@@ -395,6 +401,15 @@ package struct Replica: Sendable {
     }
     state.queue.inputs.append(.transfer(to: state.core.isFit ? state.settings.id : nil))
     stepCore()
+  }
+
+  /// Whether the others have shown that they commit without this node's disk, if that is stuck. A
+  /// successor that cannot commit its first entry serves no reads, which this leader still does.
+  private var canSuccessorCommit: Bool {
+    let (log, commit) = (state.core.log, state.core.commit)
+    guard log.durable < log.last.index else { return true }
+    if state.diskIsFull { return commit == log.last.index }
+    return !fitness.isStalled(at: state.now) || commit > log.durable
   }
 
   private mutating func report() {
@@ -431,6 +446,7 @@ extension Replica {
   /// Whether it was told to stop.
   package var isStopping: Bool { state.isStopping }
   package var isDiskFull: Bool { state.diskIsFull }
+  package var isDiskHung: Bool { state.diskIsHung }
   package var memoryIsShort: Bool { state.memoryIsShort }
   package var holdsAddress: Bool { address.isHeld }
   /// Since the start, counting the first leader.

@@ -9,6 +9,8 @@ struct Fitness: Sendable {
   /// Since when a sync has been outstanding without any that ended.
   private var waitsSince: Instant?
   private var newestWrite: UInt64 = 0
+  /// Since when the hard state has been on its way to the disk.
+  var hardStateWaitsSince: Instant?
   /// Why this node could not hold the address, as its own host says.
   private(set) var obstacle: String?
   /// Until then the node counts as unfit: claims failed for a reason that may be this host's alone,
@@ -78,6 +80,14 @@ struct Fitness: Sendable {
   func isStalled(at now: Instant) -> Bool {
     waitsSince.map { now >= $0 + stallTimeout } ?? false
   }
+
+  /// Whether the disk has been silent for so long that clients are better off at another node.
+  func isHung(at now: Instant) -> Bool {
+    let since = min(waitsSince ?? now, hardStateWaitsSince ?? now)
+    return now >= since + Self.hangTimeout
+  }
+
+  static let hangTimeout = TimeSpan.seconds(5)
 
   func isFit(at now: Instant, diskIsFull: Bool) -> Bool {
     !diskIsFull && obstacle == nil && now >= outUntil && !isStalled(at: now)

@@ -14,6 +14,8 @@ struct NodeReport: Hashable, Sendable {
   let votersInStep: [NodeID]?
 
   static let question: Bytes = [1]
+  /// From level 4 on; the answer also has `NodeStatus.makesBackups`.
+  static let questionWithBackups: Bytes = [2]
 
   /// The answer to `question`.
   func answer(to question: Bytes) -> Bytes {
@@ -29,6 +31,7 @@ struct NodeReport: Hashable, Sendable {
       writer.write(UInt32(remarks.count))
       for remark in remarks { writer.write(text: remark.clipped(to: Limits.remark)) }
     }
+    if question == Self.questionWithBackups { writer.write(status.makesBackups ?? false) }
     return writer.bytes[...]
   }
 }
@@ -56,6 +59,7 @@ extension NodeReport {
     for _ in 0..<(try reader.readCount(limit: Limits.remarks)) {
       status.remarks.append(try reader.readText(limit: Limits.remark))
     }
+    if reader.remaining > 0 { status.makesBackups = try reader.readBool() }
     try reader.finish()
     (self.status, votersInStep) = (status, voters)
   }

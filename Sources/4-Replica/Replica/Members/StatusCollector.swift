@@ -35,8 +35,10 @@ struct StatusCollector: Sendable {
     collections[ticket] = Collection(
       deadline: node.now + node.settings.statusPatience,
       reports: SortedMap([(node.settings.id, own)]))
+    let question =
+      node.store.level > Level(3) ? NodeReport.questionWithBackups : NodeReport.question
     for peer in node.otherMembers {
-      node.send(.statusRequest(PeerCall(id: id, bytes: NodeReport.question)), to: peer)
+      node.send(.statusRequest(PeerCall(id: id, bytes: question)), to: peer)
     }
     return node.otherMembers.isEmpty
   }
@@ -81,7 +83,7 @@ struct StatusCollector: Sendable {
     guard let membership = node.core.membership, let id = node.core.leader, let leader = reports[id]
     else { return 0 }
     return Quorum.spare(in: membership) { voter in
-      guard let report = reports[voter] else { return false }
+      guard let report = reports[voter], report.status.canStore else { return false }
       // A leader of the first release does not say; then whoever has all committed entries counts.
       return leader.votersInStep?.contains(voter)
         ?? (report.status.lastIndex >= leader.status.commitIndex)
@@ -109,6 +111,8 @@ struct StatusCollector: Sendable {
     status.remarks = copies.remarks(of: id, at: node.now)
     if let addressProblem { status.remarks.append(addressProblem) }
     if node.diskIsFull { status.remarks.append(NodeStatus.diskFullRemark) }
+    if node.diskIsHung, !node.diskIsFull { status.remarks.append(NodeStatus.diskHungRemark) }
+    status.makesBackups = node.settings.makesBackups
     if node.memoryIsShort { status.remarks.append(NodeStatus.memoryFullRemark) }
     if let backupFault { status.remarks.append("cannot make backups: \(backupFault.prefix(200))") }
     if node.store.services.drained.contains(id) {

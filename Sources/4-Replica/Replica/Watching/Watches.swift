@@ -85,7 +85,7 @@ struct Watches: Sendable {
   /// The client has taken the last event and wants the next.
   mutating func requestNext(_ tag: UInt64, _ node: inout ReplicaState) {
     guard let watch = table[tag], watch.stage == .idle else { return }
-    if let outage = outage(&node), node.isLeaving || !watch.waitsForLeader {
+    if let outage = outage(&node), node.sendsClientsAway || !watch.waitsForLeader {
       return end(tag, outage, &node)
     }
     guard watch.end > node.now || watch.purpose != .events else { return end(tag, nil, &node) }
@@ -267,7 +267,7 @@ struct Watches: Sendable {
     let now = node.now
     table.silentFrom =
       node.core.leader == nil ? table.silentFrom ?? now + node.settings.leaderPatience * 2 : nil
-    if node.isLeaving || table.isSilenceDue(at: now), count > 0 { endListening(&node) }
+    if node.sendsClientsAway || table.isSilenceDue(at: now), count > 0 { endListening(&node) }
     for tag in table.ringing(at: now) {
       guard let watch = table[tag] else { continue }
       guard watch.purpose == .events else {
@@ -293,7 +293,7 @@ struct Watches: Sendable {
   /// ones learn of it when they request the next event.
   mutating func endListening(_ node: inout ReplicaState) {
     guard let outage = outage(&node) else { return }
-    for tag in table.listening where node.isLeaving || table[tag]?.waitsForLeader == false {
+    for tag in table.listening where node.sendsClientsAway || table[tag]?.waitsForLeader == false {
       end(tag, outage, &node)
     }
   }
@@ -306,6 +306,10 @@ struct Watches: Sendable {
       return .transient(.stopping, "this node is stopping; \(advice)", leader: leader)
     }
     if node.isRemoved { return .notMember }
+    if node.missesEntries {
+      let problem = node.diskIsFull ? "is full" : "does not respond"
+      return .transient(.timeout, "this node's disk \(problem); \(advice)")
+    }
     guard let from = table.silentFrom, from <= node.now else { return nil }
     return .transient(.noQuorum, "this node has lost contact with the cluster; \(advice)")
   }
@@ -313,7 +317,10 @@ struct Watches: Sendable {
 
 extension ReplicaState {
   /// Whether waiting for a leader is futile.
-  fileprivate var isLeaving: Bool { isStopping || isRemoved }
+  fileprivate var sendsClientsAway: Bool { isStopping || isRemoved || missesEntries }
+
+  /// The leader stops sending to a follower that acknowledges nothing, and goes on without it.
+  fileprivate var missesEntries: Bool { diskIsHung && !core.isLeader }
 }
 
 extension WatchQuery {

@@ -72,7 +72,7 @@ final class Watcher {
 
   private func end(_ error: ClientError?, on stream: WatchStream) {
     // These concern every watch of the stream, and the client recovers by opening another.
-    guard let error, ![.stopping, .starting, .unauthenticated].contains(error.code) else {
+    guard let error, ![.stopping, .starting, .timeout, .unauthenticated].contains(error.code) else {
       return stream.output.end(error.map(Status.init) ?? .stopped)
     }
     var response = WatchResponse(header: stream.context.header, id: id)

@@ -28,6 +28,7 @@ extension JSONWriter {
     member("keys", node.keys)
     member("disk_bytes", node.diskBytes)
     member("reachable", node.reachable)
+    if let makesBackups = node.makesBackups { member("backups", makesBackups) }
     name("remarks")
     beginArray()
     for remark in node.remarks { value(remark) }

@@ -95,6 +95,7 @@ extension ReplyReader {
       case "keys": node.keys = try scanner.readUInt64()
       case "disk_bytes": node.diskBytes = try scanner.readUInt64()
       case "reachable": node.reachable = try scanner.readBool()
+      case "backups": node.makesBackups = try scanner.readBool()
       case "remarks":
         try scanner.beginArray()
         while try scanner.nextElement() { node.remarks.append(try scanner.readString()) }

@@ -90,8 +90,10 @@ final class ClientGateway: RequestPort {
           detail: replica.state.core.stateIsSound
             ? "" : "the state is damaged, and is being replaced by another node's"),
         .init(
-          name: "disk", isPassed: !replica.isDiskFull,
-          detail: replica.isDiskFull ? "the disk is full: free space" : ""),
+          name: "disk", isPassed: !replica.isDiskFull && !replica.isDiskHung,
+          detail: replica.isDiskFull
+            ? "the disk is full: free space"
+            : replica.isDiskHung ? "the disk does not respond: check the storage device" : ""),
       ])
   }
 

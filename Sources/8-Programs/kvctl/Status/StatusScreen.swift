@@ -6,7 +6,8 @@ struct StatusScreen {
   let status: ClusterStatus
 
   var lines: [String] {
-    [verdict, leaderLine, addressLine] + levelLines + [""] + nodeTable.lines + warnings
+    [verdict, leaderLine, addressLine] + backupLines + levelLines + [""] + nodeTable.lines
+      + warnings
   }
 
   private var voters: [NodeStatus] {
@@ -20,6 +21,9 @@ struct StatusScreen {
       "\(reachable) of \(voters.count) voters reachable, \(needed) needed" + stragglers + others
     guard status.leader != nil, reachable >= needed else {
       return Terminal.styled("no quorum", .red) + "   \(quorum)"
+    }
+    guard voters.count(where: \.canStore) >= needed else {
+      return Terminal.styled("cannot write", .red) + "   \(quorum); too few have a working disk"
     }
     let mood: Terminal.Style = status.canLose > 0 ? .green : .yellow
     let reserve = status.canLose > 0 ? "can lose \(status.canLose) more" : "cannot lose any more"
@@ -58,6 +62,15 @@ struct StatusScreen {
     guard let vip = status.vip else { return "address  none configured" + cluster }
     let holder = vip.holder.map { "held by \($0)" } ?? Terminal.styled("held by nobody", .red)
     return "address  \(vip.address) \(holder)" + cluster
+  }
+
+  /// Nothing if a node's version does not say.
+  private var backupLines: [String] {
+    let reachable = status.nodes.filter(\.reachable)
+    let makers = reachable.filter { $0.makesBackups == true }.map { "\($0.id)" }
+    guard makers.isEmpty else { return ["backups  on " + makers.joined(separator: ", ")] }
+    guard reachable.allSatisfy({ $0.makesBackups != nil }) else { return [] }
+    return ["backups  " + Terminal.styled("none", .yellow) + "   no reachable node has backup.to"]
   }
 
   /// Only where there is something to do.
