@@ -414,7 +414,7 @@ let package = Package(
     tests(
       "PeerSocketsTests", of: vocabulary + ["PeerProtocol", "PeerSockets", "Certificates"],
       outside: nio + log),
-    tests("CertificatesTests", of: ["Certificates"]),
+    tests("CertificatesTests", of: ["Certificates"], outside: certificates),
     tests(
       "HTTPAPITests",
       of: vocabulary + [

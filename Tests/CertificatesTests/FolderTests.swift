@@ -1,6 +1,8 @@
-import Certificates
 import Foundation
 import Testing
+import X509
+
+@testable import Certificates
 
 @Suite("A node's certificates")
 struct FolderTests {
@@ -30,12 +32,13 @@ struct FolderTests {
       for name in ["node.key", "authority.key"] {
         let path = "\(folder.path)/\(name)"
         #expect(try mode(path) == 0o600)
-        try FileManager.default.setAttributes([.posixPermissions: 0o640], ofItemAtPath: path)
+        try FileManager.default.setAttributes([.posixPermissions: 0o644], ofItemAtPath: path)
         let fault = #expect(throws: CertificateFault.self) {
           _ = try NodeCertificates(wishes(data), at: now)
         }
         #expect(fault?.description.contains("chmod 600 \(path)") ?? false)
-        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
+        // The process's own group may have access.
+        try FileManager.default.setAttributes([.posixPermissions: 0o660], ofItemAtPath: path)
       }
       _ = try NodeCertificates(wishes(data), at: now)
     }
@@ -128,6 +131,70 @@ struct FolderTests {
       #expect(certificates.refresh(since: nil, at: now).isEmpty, "said once")
       try write(next, certificate: false)
       #expect(certificates.refresh(since: nil, at: now) == [.reloaded])
+    }
+  }
+
+  private func contents(_ folder: CertificateFolder) throws -> TLSContents {
+    try TLSContents(TLSWishes(folder: folder, node: 3, hosts: []))
+  }
+
+  @Test("a certificate that was issued while the clock was ahead is replaced")
+  func clockAhead() throws {
+    try TemporaryFolder.use { data in
+      let folder = try made(in: data)
+      _ = try NodeCertificates(wishes(data), at: now + 150 * Self.day)
+      #expect(try contents(folder).shown.isPremature(at: now))
+      _ = try NodeCertificates(wishes(data), at: now)
+      #expect(try !contents(folder).shown.isPremature(at: now))
+    }
+  }
+
+  @Test("a renewed certificate keeps its names, and gains the node's address in the membership")
+  func names() throws {
+    try TemporaryFolder.use { data in
+      let folder = try made(in: data)
+      let later = now + 150 * Self.day
+      _ = try NodeCertificates(wishes(data, hosts: ["::1"]), at: later)
+        .refresh(since: 9, hosts: ["kv.example"], at: later)
+      let names = try contents(folder).shown.names.compactMap(HostName.text)
+      #expect(Set(names) == ["10.0.0.3", "::1", "kv.example", Authority.clusterName])
+    }
+  }
+
+  @Test("a CA is rotated in three steps, which only a trusted CA can order")
+  func rotation() throws {
+    try TemporaryFolder.use { data in
+      let folder = try made(in: data)
+      let node = try NodeCertificates(wishes(data), at: now)
+      let (old, new) = (try #require(try folder.authority()), try Authority(at: now))
+      let both = [TrustedAuthority(new), TrustedAuthority(old)]
+      let token = try folder.makeToken(for: 4, at: "a:1", now)
+      // Signed by a stranger; and dropping the CA that is still in use.
+      for update in [
+        try AuthorityUpdate(trusting: both, by: new),
+        try AuthorityUpdate(trusting: [both[0]], by: old),
+      ] {
+        #expect(throws: CertificateFault.self) { try node.apply(update, at: now) }
+      }
+      _ = try node.apply(AuthorityUpdate(trusting: both, by: old), at: now)
+      #expect(try contents(folder).shown.chain[0].issuer == old.certificate.subject)
+      _ = try node.apply(AuthorityUpdate(trusting: both, signingWith: new, by: old), at: now)
+      #expect(try contents(folder).shown.chain[0].issuer == new.certificate.subject)
+      #expect(try folder.redeem(token.secret, at: now) == nil)
+      _ = try node.apply(AuthorityUpdate(trusting: [both[0]], by: new), at: now)
+      #expect(throws: CertificateFault.self) {
+        try node.apply(AuthorityUpdate(trusting: both, by: old), at: now)
+      }
+    }
+  }
+
+  @Test("a key file may hold other things beside the key")
+  func keyFiles() throws {
+    let issued = try Authority(at: now).issue(to: .user("web"), at: now)
+    let parameters =
+      "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
+    for key in [parameters + issued.keyText, try issued.keyText + issued.chainText] {
+      #expect(try KeyedCertificate(chain: issued.chainText, key: key) == issued)
     }
   }
 

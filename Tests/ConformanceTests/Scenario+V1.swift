@@ -127,6 +127,17 @@ extension Scenario {
     let joined = try await join()
     #expect(joined.id.int == 9 && joined.certificate.text.contains("BEGIN CERTIFICATE"))
     try await expectRejection(v1: "bad_request", join)
+    try await expectDenial { try await http.call("GET", "/v1/cluster/settings") }
+    let settings = try await rootHTTP.call("GET", "/v1/cluster/settings").settings.list
+    #expect(settings.contains { $0.key.text == "history.keep" && !$0.value.text.isEmpty })
+    let authority = try #require(try folder.authority())
+    func update(signedBy signer: Authority) async throws -> JSON {
+      let step = try AuthorityUpdate(trusting: [TrustedAuthority(authority)], by: signer)
+      return try await rootHTTP.call(
+        "POST", "/v1/cluster/ca", ["pem": step.text, "signature": step.signature])
+    }
+    #expect(try await update(signedBy: authority).done.isTrue)
+    try await expectRejection(v1: "bad_request") { try await update(signedBy: .init(at: Date())) }
   }
 
   /// No node has `addresses.networks`, so none ever holds the address.

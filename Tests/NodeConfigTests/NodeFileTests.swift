@@ -13,7 +13,7 @@ struct NodeFileTests {
   }
 
   private func edited(_ text: String, for node: NodeFile = node) throws -> String? {
-    node.applied(to: try ConfigurationFile(text: text))?.text
+    try ConfigurationFile(text: text).merging(node.values)?.text
   }
 
   @Test(
@@ -93,14 +93,18 @@ struct NodeFileTests {
     #expect(try edited(text).flatMap(read) == Self.node)
   }
 
-  @Test(
-    "a file is not edited if a key is missing, or another key would change",
-    arguments: [
-      "node: {id: 1}\nlisten: {client: x, peer: x}",
-      "node: {id: &n 1, data: x}\nlisten: {client: x, peer: x}\nbackup: {keep: *n}",
-    ])
-  func notEditable(text: String) throws {
+  @Test("a file is not edited if another key would change")
+  func notEditable() throws {
+    let text = "node: {id: &n 1, data: x}\nlisten: {client: x, peer: x}\nbackup: {keep: *n}"
     #expect(try edited(text) == nil)
+  }
+
+  @Test("missing keys are appended, to a section that exists or not")
+  func appending() throws {
+    let text = try #require(try edited("node: {id: 1}  # no line end"))
+    #expect(try read(text) == Self.node)
+    #expect(text.contains("\nnode.data: ") && text.contains("\nlisten:\n  client: "))
+    #expect(try edited(text) == text)
   }
 
   @Test("a section is found however it is written")

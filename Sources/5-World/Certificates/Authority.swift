@@ -6,7 +6,11 @@ internal import X509
 /// The cluster's own authority: signs for nodes and users, and is all that they trust.
 package struct Authority: Sendable {
   let certificate: Certificate
-  private let key: P256.Signing.PrivateKey
+  let key: P256.Signing.PrivateKey
+
+  /// Every node's certificate has this name. A client that asks for it (SNI) is shown that
+  /// certificate and may log in with one from this CA, whatever the node's `tls` settings are.
+  package static let clusterName = "cluster.quoin.invalid"
 
   init(_ certificate: Certificate, key: P256.Signing.PrivateKey) throws(CertificateFault) {
     guard certificate.publicKey == Certificate.PublicKey(key.publicKey) else {
@@ -53,6 +57,8 @@ package struct Authority: Sendable {
     let own = P256.Signing.PrivateKey()
     let end = min(now + (life ?? Limits.nodeLife), certificate.notValidAfter)
     return try CertificateFault.naming("cannot sign a certificate") {
+      var hosts = hosts
+      if case .node = holder, !hosts.contains(Self.clusterName) { hosts.append(Self.clusterName) }
       let names = hosts.compactMap(HostName.init).map(\.generalName)
       let signed = try Certificate(
         version: .v3, serialNumber: .init(), publicKey: .init(own.publicKey),
@@ -75,7 +81,14 @@ package struct Authority: Sendable {
     get throws(CertificateFault) { try certificate.fingerprint }
   }
 
+  package var end: Date { certificate.notValidAfter }
+
   var keyText: String { key.pemRepresentation + "\n" }
+
+  /// Its certificate and its private key, in PEM.
+  package var exportText: String {
+    get throws(CertificateFault) { try KeyedCertificate.text([certificate]) + keyText }
+  }
 }
 
 extension Certificate {

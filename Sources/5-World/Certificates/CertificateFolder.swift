@@ -1,6 +1,7 @@
 internal import Crypto
 package import FoundationEssentials
 internal import Glibc
+internal import SwiftASN1
 internal import X509
 
 /// Where a node keeps the cluster's authority and its own certificate: `tls` in its data directory.
@@ -14,7 +15,7 @@ package struct CertificateFolder: Hashable, Sendable {
 
   /// The certificates that the cluster's members and users are signed by; a client needs it alone.
   package var authorityFile: String { path + "/authority.pem" }
-  private var authorityKeyFile: String { path + "/authority.key" }
+  var authorityKeyFile: String { path + "/authority.key" }
   private var nodeFile: String { path + "/node.pem" }
   private var nodeKeyFile: String { path + "/node.key" }
 
@@ -57,6 +58,9 @@ package struct CertificateFolder: Hashable, Sendable {
     try Self.certificates(authorityFile)
   }
 
+  /// The node that its certificate names.
+  package func holder() throws(CertificateFault) -> CertificateHolder? { try own()?.holder }
+
   /// The node's own; nil when there is none yet.
   func own() throws(CertificateFault) -> KeyedCertificate? {
     guard let chain = try SecretFile.read(nodeFile, isSecret: false),
@@ -95,7 +99,8 @@ extension Authority {
       throw CertificateFault("there is no certificate of an authority")
     }
     let own = try CertificateFault.naming("the authority's key") {
-      try P256.Signing.PrivateKey(pemRepresentation: key)
+      try P256.Signing.PrivateKey(
+        pemRepresentation: KeyedCertificate.privateKey(in: key).pemString)
     }
     try self.init(first, key: own)
   }

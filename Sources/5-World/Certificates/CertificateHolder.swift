@@ -33,12 +33,26 @@ package enum CertificateHolder: Hashable, Sendable {
     }
   }
 
+  /// Reads only the subject, because `Certificate` rejects signature algorithms that BoringSSL has
+  /// verified, such as RSA-PSS.
+  init?(der: [UInt8]) {
+    guard case .constructed(let parts)? = try? DER.parse(der).content,
+      case .constructed(let fields)? = Array(parts).first?.content
+    else { return nil }
+    // After the optional version: serial number, algorithm, issuer, validity (RFC 5280, 4.1).
+    let subject = Array(fields.drop { $0.identifier.tagClass == .contextSpecific }.dropFirst(4))
+    guard let node = subject.first, let name = try? DistinguishedName(derEncoded: node) else {
+      return nil
+    }
+    self.init(name)
+  }
+
   /// Whom a certificate names, whoever signed it; nil when it names nobody.
   ///
   /// Organisations other than the cluster's own sign for users only, so a certificate says that it
   /// is a node's in a way that nobody writes by chance.
-  init?(_ certificate: Certificate) {
-    let attributes = certificate.subject.flatMap { $0 }
+  init?(_ subject: DistinguishedName) {
+    let attributes = subject.flatMap { $0 }
     let text = { (type: ASN1ObjectIdentifier) in
       attributes.first { $0.type == type }.flatMap { String($0.value) }
     }

@@ -23,6 +23,18 @@ struct HostName {
     }
   }
 
+  /// Nil for a kind of name that nodes do not have.
+  static func text(of name: GeneralName) -> String? {
+    if case .dnsName(let text) = name { return text }
+    guard case .ipAddress(let octets) = name, [4, 16].contains(octets.bytes.count) else {
+      return nil
+    }
+    var buffer = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
+    let family = octets.bytes.count == 4 ? AF_INET : AF_INET6
+    inet_ntop(family, Array(octets.bytes), &buffer, socklen_t(buffer.count))
+    return String(decoding: buffer.prefix { $0 != 0 }.map(UInt8.init), as: UTF8.self)
+  }
+
   private static func octets<Address>(of address: Address) -> ASN1OctetString {
     withUnsafeBytes(of: address) { ASN1OctetString(contentBytes: ArraySlice($0)) }
   }

@@ -92,6 +92,10 @@ extension CertificateFolder {
     return token
   }
 
+  func revokeTokens() throws(CertificateFault) {
+    for (name, _) in try outstanding() { unlink("\(tokens)/\(name)") }
+  }
+
   /// Numbers of nodes that may still come.
   package func expected(at now: Date) throws(CertificateFault) -> [UInt64] {
     try outstanding().filter { $0.token.end >= now }.map(\.token.node)

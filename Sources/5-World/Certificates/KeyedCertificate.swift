@@ -24,12 +24,25 @@ package struct KeyedCertificate: Sendable {
     guard !self.chain.isEmpty else {
       throw CertificateFault("there is no certificate in it, only other text")
     }
-    let own = try CertificateFault.naming("its key cannot be used: it must be PEM, not encrypted") {
-      try Certificate.PrivateKey(pemEncoded: key)
+    let document = try Self.privateKey(in: key)
+    let own = try CertificateFault.naming("its key is not RSA, ECDSA or Ed25519") {
+      try Certificate.PrivateKey(pemDocument: document)
     }
     guard own.publicKey == self.chain.first?.publicKey else { throw .mismatch }
-    self.key = try? P256.Signing.PrivateKey(pemRepresentation: key)
-    keyPEM = key
+    keyPEM = document.pemString + "\n"
+    self.key = try? P256.Signing.PrivateKey(pemRepresentation: document.pemString)
+  }
+
+  /// A key file may also hold certificates, or the curve's parameters.
+  static func privateKey(in text: String) throws(CertificateFault) -> PEMDocument {
+    guard !text.contains("ENCRYPTED PRIVATE KEY"), !text.contains("4,ENCRYPTED") else {
+      throw CertificateFault("its key has a passphrase; remove it with openssl pkey")
+    }
+    let documents = (try? PEMDocument.parseMultiple(pemString: text)) ?? []
+    guard let key = documents.first(where: { $0.discriminator.hasSuffix("PRIVATE KEY") }) else {
+      throw CertificateFault("its key file holds no private key in PEM format")
+    }
+    return key
   }
 
   static func certificates(_ text: String) throws(CertificateFault) -> [Certificate] {
@@ -42,7 +55,10 @@ package struct KeyedCertificate: Sendable {
   /// When it stops being valid.
   package var end: Date { chain.map(\.notValidAfter).min() ?? .distantPast }
 
-  package var holder: CertificateHolder? { chain.first.flatMap(CertificateHolder.init) }
+  /// Whether it was issued while the clock was ahead.
+  func isPremature(at now: Date) -> Bool { chain.first.map { $0.notValidBefore > now } ?? false }
+
+  package var holder: CertificateHolder? { chain.first.flatMap { CertificateHolder($0.subject) } }
 
   package var chainText: String {
     get throws(CertificateFault) { try Self.text(chain) }

@@ -24,6 +24,9 @@ package enum Limits {
   /// Bytes of a file of certificates or keys: a chain has some thousand.
   static let fileBytes = 1 << 20
 
+  /// Names that a renewed certificate takes over from its predecessor.
+  static let inheritedNames = 32
+
   /// For how long somebody may join with a token.
   package static let tokenLife: TimeInterval = 3600
 }

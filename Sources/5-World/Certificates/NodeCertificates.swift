@@ -2,6 +2,7 @@ internal import Crypto
 package import FoundationEssentials
 package import NIOCore
 internal import NIOSSL
+internal import NIOTLS
 internal import SwiftASN1
 internal import Synchronization
 internal import X509
@@ -28,11 +29,13 @@ package final class NodeCertificates: Sendable {
 
   private let wishes: TLSWishes
   private let state: Mutex<State>
+  /// Held while the files are read or written, which an event loop must not wait for.
+  private let files = Mutex(())
 
   /// Reads everything; fails when anything is missing or damaged.
   package init(_ wishes: TLSWishes, at now: Date) throws(CertificateFault) {
     self.wishes = wishes
-    _ = try Self.renew(wishes, since: nil, at: now)
+    _ = try Self.renew(wishes, since: nil, hosts: [], at: now)
     let contents = try TLSContents(wishes)
     guard contents.soonestEnd > now else {
       throw CertificateFault(
@@ -45,12 +48,29 @@ package final class NodeCertificates: Sendable {
 
   /// Looks at the files again, and renews what is due. Reads the disk: not for an event loop.
   ///
-  /// - Parameter since: the membership that this node belongs to now; nil: it does not know.
+  /// - Parameters:
+  ///   - since: the membership that this node belongs to now; nil: it does not know.
+  ///   - hosts: this node's addresses in that membership.
   /// - Returns: what is new.
-  package func refresh(since: UInt64?, at now: Date) -> [Note] {
+  package func refresh(since: UInt64?, hosts: [String] = [], at now: Date) -> [Note] {
+    files.withLock { _ in reload(since: since, hosts: hosts, at: now) }
+  }
+
+  /// Stores an update of the cluster's CA, and uses it for all later connections.
+  package func apply(_ update: AuthorityUpdate, at now: Date) throws(CertificateFault) -> [Note] {
+    try files.withLock { _ throws(CertificateFault) in
+      try wishes.folder.apply(update)
+      state.withLock { $0.lastNote = nil }
+      let notes = reload(since: nil, hosts: [], at: now)
+      for case .unusable(let fault) in notes { throw fault }
+      return notes
+    }
+  }
+
+  private func reload(since: UInt64?, hosts: [String], at now: Date) -> [Note] {
     var notes: [Note] = []
     do throws(CertificateFault) {
-      if let end = try Self.renew(wishes, since: since, at: now) {
+      if let end = try Self.renew(wishes, since: since, hosts: hosts, at: now) {
         notes.append(.renewed(until: end))
       }
       let contents = try TLSContents(wishes)
@@ -84,14 +104,13 @@ package final class NodeCertificates: Sendable {
     }
   }
 
-  /// Makes the node a certificate when it has none, when the old one ends soon, and when the node
-  /// is reached under other names than before.
+  /// Issues a certificate if the node has none that is valid for some time yet, has all its names,
+  /// and is from the CA that it signs with.
   private static func renew(
-    _ wishes: TLSWishes, since: UInt64?, at now: Date
+    _ wishes: TLSWishes, since: UInt64?, hosts: [String], at now: Date
   ) throws(CertificateFault) -> Date? {
     guard wishes.folder.isMade else { return nil }
     let old = try wishes.folder.own()
-    if let old, old.end > now + Limits.renewal, old.names(wishes.hosts) { return nil }
     guard let authority = try wishes.folder.authority() else {
       guard old != nil else {
         throw CertificateFault(
@@ -99,10 +118,22 @@ package final class NodeCertificates: Sendable {
       }
       return nil
     }
+    let known = old?.names ?? []
+    let needed = wishes.hosts + hosts + [Authority.clusterName]
+    // No certificate outlasts its CA, so another one would be no better.
+    if let old, old.end > now + Limits.renewal || old.end >= authority.end,
+      !old.isPremature(at: now), old.chain.first?.issuer == authority.certificate.subject,
+      needed.compactMap(HostName.init).allSatisfy({ known.contains($0.generalName) })
+    {
+      return nil
+    }
+    // A starting node does not know its addresses in the membership yet.
+    let all = needed + known.compactMap(HostName.text).prefix(Limits.inheritedNames)
     var first: UInt64 = 0
     if case .node(_, let earlier)? = old?.holder { first = earlier }
     let own = try authority.issue(
-      to: .node(wishes.node, since: max(first, since ?? 0)), hosts: wishes.hosts, at: now)
+      to: .node(wishes.node, since: max(first, since ?? 0)),
+      hosts: all.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, at: now)
     try wishes.folder.write(own)
     return own.end
   }
@@ -110,8 +141,20 @@ package final class NodeCertificates: Sendable {
   // MARK: Connections
 
   /// Encrypts a client's connection.
-  package func forClient() throws -> any ChannelHandler {
-    NIOSSLServerHandler(context: state.withLock(\.contexts.clients))
+  package func forClient(on channel: any Channel) -> any ChannelHandler {
+    let contexts = state.withLock(\.contexts)
+    guard let administrators = contexts.administrators else {
+      return NIOSSLServerHandler(context: contexts.clients)
+    }
+    return ByteToMessageHandler(
+      SNIHandler { name in
+        channel.eventLoop.makeCompletedFuture {
+          let pipeline = channel.pipeline.syncOperations
+          let context = name == .hostname(Authority.clusterName) ? administrators : contexts.clients
+          let selector = try pipeline.handler(type: ByteToMessageHandler<SNIHandler>.self)
+          try pipeline.addHandler(NIOSSLServerHandler(context: context), position: .after(selector))
+        }
+      })
   }
 
   /// Whether members can encrypt: the cluster has an authority.
@@ -138,10 +181,10 @@ package final class NodeCertificates: Sendable {
   package static func holder(on channel: any Channel) -> ProvenHolder? {
     guard
       let bytes = try? channel.pipeline.syncOperations.nioSSL_peerCertificate()?.toDERBytes(),
-      let certificate = try? Certificate(derEncoded: bytes),
-      let holder = CertificateHolder(certificate)
+      let holder = CertificateHolder(der: bytes)
     else { return nil }
-    return ProvenHolder(holder: holder, key: P256.Signing.PublicKey(certificate.publicKey))
+    let key = (try? Certificate(derEncoded: bytes)).flatMap { P256.Signing.PublicKey($0.publicKey) }
+    return ProvenHolder(holder: holder, key: key)
   }
 
   /// This node's signature of `bytes`; 64 of them.

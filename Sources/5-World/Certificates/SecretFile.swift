@@ -1,7 +1,7 @@
 internal import Glibc
 
 /// Reads and writes the small files of certificates and keys.
-enum SecretFile {
+package enum SecretFile {
   /// The text of a file; nil when there is none.
   /// - Parameter isSecret: refuses one that others may read.
   static func read(_ path: String, isSecret: Bool) throws(CertificateFault) -> String? {
@@ -16,7 +16,7 @@ enum SecretFile {
     guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Limits.fileBytes else {
       throw CertificateFault("\(path) is no file of keys or certificates")
     }
-    guard !isSecret || status.st_mode & 0o077 == 0 else {
+    guard !isSecret || isPrivate(status) else {
       let mode = String(status.st_mode & 0o777, radix: 8)
       throw CertificateFault(
         "\(path) holds a key, and others may read it (mode \(mode)): chmod 600 \(path)")
@@ -33,9 +33,21 @@ enum SecretFile {
     return String(decoding: bytes[..<filled], as: UTF8.self)
   }
 
+  /// The process's own groups may have access: Kubernetes gives it to a pod's `fsGroup` at every
+  /// mount, and Debian to `ssl-cert`. Root cannot tell which groups another owner's process has.
+  private static func isPrivate(_ status: stat) -> Bool {
+    guard status.st_mode & 0o007 == 0 else { return false }
+    guard status.st_mode & 0o070 != 0, geteuid() != 0 || status.st_uid == 0 else { return true }
+    var groups = [gid_t](repeating: 0, count: Int(max(0, getgroups(0, nil))))
+    let count = getgroups(Int32(groups.count), &groups)
+    return (groups.prefix(Int(max(0, count))) + [getegid()]).contains(status.st_gid)
+  }
+
   /// Replaces a file as a whole. It belongs to whom its directory belongs to: root may write for
   /// the user that a node runs as.
-  static func write(_ text: String, to path: String, isSecret: Bool) throws(CertificateFault) {
+  package static func write(
+    _ text: String, to path: String, isSecret: Bool
+  ) throws(CertificateFault) {
     let partial = path + ".partial"
     unlink(partial)
     let file = open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, isSecret ? 0o600 : 0o644)
@@ -49,7 +61,7 @@ enum SecretFile {
   }
 
   /// Makes a directory that its owner alone may enter.
-  static func makeDirectory(_ path: String) throws(CertificateFault) {
+  package static func makeDirectory(_ path: String) throws(CertificateFault) {
     if mkdir(path, 0o700) != 0 {
       guard errno == EEXIST else { throw failure("cannot make \(path)") }
       return

@@ -1,4 +1,4 @@
-internal import FoundationEssentials
+package import FoundationEssentials
 internal import X509
 
 /// What the files say.
@@ -8,8 +8,8 @@ struct TLSContents: Equatable, Sendable {
   /// What clients are shown.
   let shown: KeyedCertificate
   let authority: [Certificate]
-  /// Who signs for users beside it.
-  let userAuthority: [Certificate]
+  /// Who signs for users beside it, in DER.
+  let userAuthority: [[UInt8]]
 
   init(_ wishes: TLSWishes) throws(CertificateFault) {
     let isMade = wishes.folder.isMade
@@ -20,7 +20,7 @@ struct TLSContents: Equatable, Sendable {
     authority = isMade ? try wishes.folder.trusted() : []
     userAuthority =
       try wishes.userAuthority.map { file throws(CertificateFault) in
-        try CertificateFolder.certificates(file)
+        try TrustedAuthority.anchors(in: file)
       } ?? []
     let given = try wishes.files.map { files throws(CertificateFault) in try Self.read(files) }
     guard let shown = given ?? node else {
@@ -29,7 +29,9 @@ struct TLSContents: Equatable, Sendable {
     self.shown = shown
   }
 
-  private static func read(_ files: TLSWishes.Files) throws(CertificateFault) -> KeyedCertificate {
+  fileprivate static func read(_ files: TLSWishes.Files) throws(CertificateFault)
+    -> KeyedCertificate
+  {
     guard let chain = try SecretFile.read(files.certificate, isSecret: false) else {
       throw CertificateFault("there is no \(files.certificate)")
     }
@@ -52,16 +54,22 @@ struct TLSContents: Equatable, Sendable {
   }
 }
 
+extension TLSWishes {
+  /// Throws unless the operator's own files can be used.
+  package func checkFiles(at now: Date) throws(CertificateFault) {
+    if let userAuthority { _ = try TrustedAuthority.anchors(in: userAuthority) }
+    guard let files, try TLSContents.read(files).end <= now else { return }
+    throw CertificateFault("\(files.certificate) has expired: replace it")
+  }
+}
+
 extension KeyedCertificate: Equatable {
   package static func == (a: KeyedCertificate, b: KeyedCertificate) -> Bool {
     a.chain == b.chain && a.keyText == b.keyText
   }
 
-  /// Whether it stands for all these names and addresses.
-  func names(_ hosts: [String]) -> Bool {
-    guard let names = try? chain.first?.extensions.subjectAlternativeNames else {
-      return hosts.isEmpty
-    }
-    return hosts.compactMap(HostName.init).allSatisfy { names.contains($0.generalName) }
+  /// The names and addresses that it stands for.
+  var names: [GeneralName] {
+    (try? chain.first?.extensions.subjectAlternativeNames).map(Array.init) ?? []
   }
 }

@@ -10,24 +10,28 @@ struct TLSContexts: Sendable {
   }
 
   let clients: NIOSSLContext
+  /// For clients that ask for `Authority.clusterName`; nil if `clients` serves them as well.
+  let administrators: NIOSSLContext?
   /// Nil where there is no authority of the cluster.
   let members: Members?
 
   init(_ contents: TLSContents, asking: TLSWishes.Asking) throws(CertificateFault) {
-    (clients, members) = try CertificateFault.naming("TLS cannot be set up") {
+    let own = contents.shown == contents.node && asking == .optional ? nil : contents.node
+    (clients, administrators, members) = try CertificateFault.naming("TLS cannot be set up") {
       (
-        try Self.clients(contents, asking),
+        try Self.clients(contents, showing: contents.shown, asking),
+        try own.map { try Self.clients(contents, showing: $0, .optional) },
         try contents.node.map { try Self.members($0, contents.authority) }
       )
     }
   }
 
   private static func clients(
-    _ contents: TLSContents, _ asking: TLSWishes.Asking
+    _ contents: TLSContents, showing shown: KeyedCertificate, _ asking: TLSWishes.Asking
   ) throws -> NIOSSLContext {
-    let (own, key) = try contents.shown.sources()
+    let (own, key) = try shown.sources()
     // With the authority, so that a machine that joins can recognise it by its fingerprint.
-    let chain = contents.shown == contents.node ? try own + sources(contents.authority) : own
+    let chain = shown == contents.node ? try own + sources(contents.authority) : own
     var settings = TLSConfiguration.makeServerConfiguration(
       certificateChain: chain, privateKey: key)
     settings.minimumTLSVersion = .tlsv12
@@ -35,7 +39,15 @@ struct TLSContexts: Sendable {
     settings.applicationProtocols = ["http/1.1", "h2"]
     // So that browsers offer only certificates that this node takes.
     settings.sendCANameList = true
-    let signers = contents.authority + contents.userAuthority
+    // BoringSSL's default lacks P-521 and Ed25519.
+    settings.verifySignatureAlgorithms = [
+      .ecdsaSecp256R1Sha256, .ecdsaSecp384R1Sha384, .ecdsaSecp521R1Sha512, .ed25519,
+      .rsaPssRsaeSha256, .rsaPssRsaeSha384, .rsaPssRsaeSha512, .rsaPkcs1Sha256, .rsaPkcs1Sha384,
+      .rsaPkcs1Sha512, .rsaPkcs1Sha1,
+    ]
+    let signers =
+      try contents.authority.map { try $0.derBytes }
+      + TrustedAuthority.selfIssued(contents.userAuthority)
     switch asking {
     case .optional where signers.isEmpty, .no: settings.certificateVerification = .none
     case .optional:
@@ -56,6 +68,7 @@ struct TLSContexts: Sendable {
     _ own: KeyedCertificate, _ authority: [Certificate]
   ) throws -> Members {
     let (chain, key) = try own.sources()
+    let authority = try authority.map { try $0.derBytes }
     // A certificate names a node, wherever that one is: its name is compared, not its address.
     var answering = TLSConfiguration.makeServerConfiguration(
       certificateChain: chain, privateKey: key)
@@ -79,8 +92,7 @@ struct TLSContexts: Sendable {
     try certificates.map { .certificate(try NIOSSLCertificate(bytes: $0.derBytes, format: .der)) }
   }
 
-  private static func trust(_ certificates: [Certificate]) throws -> NIOSSLTrustRoots {
-    .certificates(
-      try certificates.map { try NIOSSLCertificate(bytes: try $0.derBytes, format: .der) })
+  private static func trust(_ certificates: [[UInt8]]) throws -> NIOSSLTrustRoots {
+    .certificates(try certificates.map { try NIOSSLCertificate(bytes: $0, format: .der) })
   }
 }

@@ -28,6 +28,30 @@ extension ConfigurationFile {
     return file
   }
 
+  /// The file with these values. Keys that it lacks are appended.
+  ///
+  /// - Returns: nil if a key has another value that cannot be edited in place.
+  package func merging(_ values: [(key: ConfigurationKey, value: String)]) -> ConfigurationFile? {
+    var (file, added, open) = (self, "", "")
+    for (key, value) in values where self[key] != value {
+      if let old = node(for: key) {
+        let items = old.sequence?.compactMap { $0.scalar?.string }
+        if items?.joined(separator: ",") == value.filter({ $0 != " " }) { continue }
+        guard let edited = file.setting(key, to: value) else { return nil }
+        file = edited
+        continue
+      }
+      // A section may stand only once, so further keys of one that exists are written with dots.
+      let isNested = key.section != key.rawValue && !hasSection(key.section)
+      if isNested, open != key.section { added += "\(key.section):\n" }
+      open = isNested ? key.section : ""
+      let name = isNested ? "  " + key.rawValue.dropFirst(open.count + 1) : key.rawValue
+      added += "\(name): \(Self.source(of: value, .doubleQuoted))\n"
+    }
+    let separator = added.isEmpty || file.text.hasSuffix("\n") ? "" : "\n"
+    return try? ConfigurationFile(text: file.text + separator + added, path: path)
+  }
+
   /// How a scalar is written on one line.
   private static func source(of value: String, _ style: Yams.Node.Scalar.Style) -> String {
     switch style {

@@ -35,6 +35,15 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case logFormat = "log.format"
   case auditFile = "audit.file"
 
+  /// What a joining node takes over from a member. Programs to run, allow-lists and interfaces are
+  /// each host's own choice.
+  package static let inherited: [ConfigurationKey] = [
+    .vipMode, .vipAddress, .vipPort, .profile, .readsLease, .historyKeep, .etcdRequest,
+    .etcdProgress, .backupTo, .backupEvery, .backupKeep,
+  ]
+
+  package var section: String { String(rawValue.prefix { $0 != "." }) }
+
   package var flag: String { "--" + rawValue.map { $0 == "." ? "-" : String($0) }.joined() }
 
   /// Whether it may have several values.

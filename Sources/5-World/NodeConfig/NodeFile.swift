@@ -39,12 +39,12 @@ package struct NodeFile: Equatable, Sendable {
       """
   }
 
-  /// `file` with this node's ID, data directory and addresses; everything else stays.
-  ///
-  /// - Returns: nil if one of the four keys is missing or cannot be edited in place.
-  package func applied(to file: ConfigurationFile) -> ConfigurationFile? {
-    file.setting(.nodeID, to: "\(id)")?.setting(.nodeData, to: data ?? "")?
-      .setting(.listenClient, to: "\(client)")?.setting(.listenPeer, to: "\(peer)")
+  /// This node's ID, data directory and addresses.
+  package var values: [(key: ConfigurationKey, value: String)] {
+    [
+      (.nodeID, "\(id)"), (.nodeData, data ?? ""), (.listenClient, "\(client)"),
+      (.listenPeer, "\(peer)"),
+    ]
   }
 
   /// Nil if the ID or a listen address is missing or invalid.

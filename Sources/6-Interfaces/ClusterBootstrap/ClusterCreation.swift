@@ -21,7 +21,7 @@ package struct ClusterCreation {
   /// Where a node's data is staged.
   package typealias Staging = Subdirectory<PosixFileSystem>
 
-  let directory: String
+  package let directory: String
   package let nodes: [NodeFile]
   /// The CA; nil for plaintext connections.
   private let authority: Authority?

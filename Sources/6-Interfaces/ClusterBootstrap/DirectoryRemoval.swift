@@ -16,12 +16,15 @@ package enum DirectoryRemoval {
             + "move them away; nothing was deleted")
       }
     }
-    for path in paths {
-      try empty(path) { $0 != NodeDirectory.fileSystemsOwn }
-      try removeDirectory(path)
-    }
+    for path in paths { try removeNode(path) }
     if !paths.isEmpty { try empty(directory) { $0 == RootPassword.name } }
     try removeDirectory(directory)
+  }
+
+  /// Removes one node's directory, whatever is in it.
+  package static func removeNode(_ path: String) throws(CommandFailure) {
+    try empty(path) { $0 != NodeDirectory.fileSystemsOwn }
+    try removeDirectory(path)
   }
 
   /// Removes from a directory what `isMeant` says.

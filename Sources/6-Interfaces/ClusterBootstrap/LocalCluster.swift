@@ -83,6 +83,9 @@ package struct LocalCluster: Sendable {
       return try PosixFileSystem(root: directory, access: .readOnly).list("")
     } catch {
       if case .notFound = error { return [] }
+      guard access(directory, R_OK | X_OK) == 0 || errno != EACCES else {
+        throw CommandFailure("cannot read \(directory): permission denied; run as root")
+      }
       throw CommandFailure("cannot read \(directory): \(error)")
     }
   }

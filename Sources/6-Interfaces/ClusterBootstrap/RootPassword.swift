@@ -1,4 +1,4 @@
-internal import AdminSupport
+package import AdminSupport
 internal import BinaryCodec
 internal import ClientProtocol
 internal import Credentials
@@ -9,14 +9,14 @@ internal import SystemPackage
 package struct RootPassword {
   static let name = "root-password"
 
-  private let file: String
+  package let file: String
 
   package init(in directory: String) { file = "\(directory)/\(Self.name)" }
 
   package var exists: Bool { access(file, F_OK) == 0 }
 
   /// 120 random bits, without characters that look alike.
-  static func generate() -> String {
+  package static func generate() -> String {
     let letters = Array("abcdefghijkmnpqrstuvwxyz23456789")
     return String((0..<24).map { _ in letters[Int.random(in: 0..<32)] })
   }
@@ -30,6 +30,12 @@ package struct RootPassword {
       .addUser("root", password: record), .grant(role: "root", to: "root"), .enable,
     ]
     return Command(.rights(changes)).encoded()[...]
+  }
+
+  /// Replaces the file, if there is one.
+  package func replace(with password: String) throws(CommandFailure) {
+    unlink(file)
+    try write(password)
   }
 
   func write(_ password: String) throws(CommandFailure) {

@@ -5,6 +5,8 @@ public struct ClientEncryption: Hashable, Sendable {
   /// The certificate that this client shows when it is asked, in PEM, and its key.
   public var certificate: String?
   public var key: String?
+  /// The name to ask nodes for (SNI) and to accept in their certificates, in place of the host's.
+  package var serverName: String?
 
   public init(authority: String? = nil, certificate: String? = nil, key: String? = nil) {
     self.authority = authority

@@ -2,6 +2,8 @@
 enum Limits {
   /// Bytes of a snapshot that are copied to a stream at a time.
   static let copiedBytes = 1 << 20
+  /// How long `setup` waits for a new member to catch up, which goes on without it.
+  static let joinTimeout: Duration = .seconds(600)
   /// Seconds for which the certificate that kvctl issues to itself is valid, and for which it is
   /// used for new connections. The difference allows for nodes whose clocks are ahead.
   static let certificateLifetime: Double = 3600

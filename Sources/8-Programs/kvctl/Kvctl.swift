@@ -48,7 +48,7 @@ struct Kvctl: AsyncParsableCommand {
         name: "Authentication",
         subcommands: [
           AuthCommand.self, LoginCommand.self, LogoutCommand.self, UsersCommand.self,
-          RoleCommand.self,
+          RoleCommand.self, ContextCommand.self, CACommand.self,
         ]),
       CommandGroup(
         name: "Backup and recovery",

@@ -15,6 +15,7 @@ import UnixSignals
 enum KVNode {
   // The event loop logs, and must not wait for whoever reads.
   private static let lines = LineWriter(program: "kvnode")
+  private static let checkFlag = "--check-config"
 
   static func main() async {
     // A peer or client that hangs up must cost a write, not the process.
@@ -31,9 +32,14 @@ enum KVNode {
     var configuration: NodeConfiguration
     do throws(ConfigurationFault) {
       configuration = try NodeConfiguration.load(
-        CommandLine.arguments, environment: ProcessInfo.processInfo.environment)
+        CommandLine.arguments.filter { $0 != checkFlag },
+        environment: ProcessInfo.processInfo.environment)
     } catch {
       end(2, "kvnode: \(error)")
+    }
+    if CommandLine.arguments.contains(checkFlag) {
+      do { try configuration.check() } catch { end(2, "kvnode: \(error)") }
+      return print("the configuration is valid")
     }
     configuration.processMetrics = Heap.write
     do {
@@ -84,6 +90,7 @@ enum KVNode {
       kvnode: run one node of a Quoin cluster
 
       usage: kvnode --config node.yaml
+             kvnode --config node.yaml --check-config     validate it, and exit
              kvnode join TOKEN      join a TLS cluster; see kvnode join --help
              kvnode --version
 

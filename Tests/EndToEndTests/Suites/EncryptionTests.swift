@@ -114,6 +114,60 @@ extension EndToEnd {
       }
     }
 
+    @Test("a machine joins a node that shows its own certificate and requires one of clients")
+    func ownCertificate() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
+        let other = cluster.folder.path + "/other"
+        // Another cluster's node has a certificate from a CA that this one does not know.
+        _ = try await cluster.kvctl(["cluster", "init", "--secure", "--data", other + "-ca"])
+        let tls = other + "-ca/n1/tls"
+        try cluster.start(
+          1,
+          [
+            "--tls-certificate", tls + "/node.pem", "--tls-key", tls + "/node.key", "--tls-ask",
+            "required",
+          ])
+        let token = try await eventually("a token is made") {
+          let made = try await cluster.kvctl(["member", "token", "--data", cluster.data])
+          return made.code == 0 ? made.output.split(whereSeparator: \.isWhitespace).last : nil
+        }
+        let joined = try await cluster.kvctl([
+          "member", "join", String(token), "--data", other, "--host", cluster.host, "--client-port",
+          "7482", "--peer-port", "7492", "--detach",
+        ])
+        _ = try await cluster.kvctl(["cluster", "down", "--data", other])
+        #expect(joined.code == 0, "\(joined.errors)")
+      }
+    }
+
+    @Test("the CA is rotated while the cluster serves, and the old one is no good afterwards")
+    func rotation() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
+        for id in cluster.ids { try cluster.start(id) }
+        try await cluster.encryptedClient().put("greeting", "hello")
+        let old = cluster.folder.path + "/old.pem"
+        try FileManager.default.copyItem(
+          atPath: cluster.directory(1) + "/tls/authority.pem", toPath: old)
+        let rotate = ["ca", "rotate", "--data", cluster.data]
+        let begun = try await cluster.kvctl(rotate)
+        try #require(begun.code == 0, "\(begun.errors)")
+        #expect(try await cluster.ctl("get", "greeting", "--cacert", old).code == 0)
+        let updated = try cluster.encryptedClient()
+        let finished = try await cluster.kvctl(rotate + ["--finish"])
+        try #require(finished.code == 0, "\(finished.errors)")
+        try await updated.put("greeting", "again")
+        let stale = try await cluster.ctl("get", "greeting", "--cacert", old, "--timeout", "1s")
+        #expect(stale.code == 4 && stale.errors.contains("CA"), "\(stale)")
+        for id in cluster.ids {
+          #expect(try await cluster.stop(id) == .exit(0))
+          try cluster.start(id)
+        }
+        #expect(try await updated.get("greeting")?.valueText == "again")
+      }
+    }
+
     @Test("cluster up --secure makes a cluster that only root gets into, also after a restart")
     func closed() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in

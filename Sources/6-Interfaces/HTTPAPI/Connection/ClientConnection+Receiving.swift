@@ -64,8 +64,14 @@ extension ClientConnection {
       guard !security.servesPlain else { return nil }
       return Refusal(.badRequest("this port speaks TLS, not plain HTTP: write https://"))
     }
-    guard security.needsName, callerName == nil else { return nil }
-    return Refusal(.badRequest("your certificate names no user of this cluster"), status: 403)
+    // Requests of HTTP/1 are checked one by one, because a joining machine has no certificate.
+    return bytes.readableBytesView.starts(with: "PRI".utf8) ? missingCertificate : nil
+  }
+
+  var missingCertificate: Refusal? {
+    guard server.security?.needsName == true, callerName == nil else { return nil }
+    let message = "this node requires a client certificate that names a user (tls.ask)"
+    return Refusal(.badRequest(message), status: 403)
   }
 
   private func decode(_ bytes: inout ByteBuffer) {
@@ -150,6 +156,7 @@ extension ClientConnection {
         return
       }
       let request = try Request(head.method, target, fields, server.limits)
+      if let missingCertificate, request.route !== JoinRoutes.join { throw missingCertificate }
       exchange.state = .receiving(owesContinue: fields.expectsContinue)
       exchanges.append(exchange)
       begin(.body(request, ByteBuffer()))

@@ -24,7 +24,7 @@ final class EncryptionDetector: ChannelInboundHandler, RemovableChannelHandler {
     if first == Self.firstByte {
       do {
         connection.isEncrypted = true
-        try pipeline.addHandler(try security.encryption(), position: .after(self))
+        try pipeline.addHandler(security.encryption(for: context.channel), position: .after(self))
       } catch {
         return context.close(promise: nil)
       }

@@ -8,11 +8,13 @@ package protocol ClientSecurity: AnyObject {
   /// Whether only those are served who show a user's certificate.
   var needsName: Bool { get }
   /// A handler that stands between a connection and its socket.
-  func encryption() throws -> any ChannelHandler
+  func encryption(for channel: any Channel) -> any ChannelHandler
   /// The user whom the client's certificate names; nil: it showed none.
   func callerName(on channel: any Channel) -> String?
   /// Uses up a token that lets one machine in. `take` is called once, later, on the event loop.
   func letIn(_ secret: String, _ take: @escaping (Result<Enrollment, ClientError>) -> Void)
+  /// Carries out one step of a CA rotation. `completion` is called once, on the event loop.
+  func updateCA(_ text: String, signature: String, _ completion: @escaping (ClientError?) -> Void)
 }
 
 /// What a new member is given.

@@ -31,6 +31,8 @@ package final class HTTPServer {
   package var serveHTTP2: ((any Channel, Credential?) throws -> Void)?
   /// Nil: connections are plain.
   package var security: (any ClientSecurity)?
+  /// The settings that a joining node inherits, by their keys in node.yaml.
+  package var sharedSettings: [(key: String, value: String)] = []
   /// Answers `/v3`; nil: nobody does.
   package weak var documents: (any DocumentAPI)?
   /// Nil: nobody wants to know.

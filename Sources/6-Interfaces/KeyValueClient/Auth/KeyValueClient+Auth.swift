@@ -1,6 +1,7 @@
 internal import BinaryCodec
 public import ClientProtocol
 internal import JSONText
+internal import NIOCore
 
 // Changes to authentication, users and roles are not resent after a lost response: a second copy
 // would fail, or undo a later change. The outcome is `unknown`; read the state before retrying.
@@ -36,6 +37,27 @@ extension KeyValueClient {
   package func authenticationDocument() async throws(ClientError) -> (AuthenticationStatus, [UInt8])
   {
     try await read(HTTPRequest(.get, "/v1/auth"), ReplyReader.authenticationStatus)
+  }
+
+  /// Whether a connection to the first endpoint, with its TLS handshake, succeeds.
+  package func isReachable() async -> Bool {
+    guard let endpoint = configuration.endpoints.first,
+      let connection = try? await pool.lease(endpoint, connectTimeout: configuration.deadline)
+    else { return false }
+    connection.close()
+    return true
+  }
+
+  /// Whether the first endpoint responds and knows no leader. This needs no credentials, which a
+  /// node that has restarted cannot verify until it has a leader.
+  package func isLeaderless() async -> Bool {
+    guard let endpoint = configuration.endpoints.first,
+      let connection = try? await pool.lease(endpoint, connectTimeout: configuration.deadline)
+    else { return false }
+    defer { connection.close() }
+    let reply = try? await connection.exchange(
+      HTTPRequest(.get, "/readyz/leader"), timeout: TimeAmount(configuration.deadline))
+    return reply?.status == 503
   }
 
   /// Whether the node requires authentication and is ready to serve.

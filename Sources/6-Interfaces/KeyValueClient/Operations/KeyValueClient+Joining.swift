@@ -13,6 +13,40 @@ package struct JoinAnswer: Sendable {
 }
 
 extension KeyValueClient {
+  /// The settings that a joining node inherits, by their keys in node.yaml.
+  package func sharedSettings() async throws(ClientError) -> [String: String] {
+    var request = HTTPRequest(.get, "/v1/cluster/settings")
+    request.takesTimeout = false
+    return try await read(request) { scanner throws(JSONFault) in
+      var settings: [String: String] = [:]
+      try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+        guard name == "settings" else { return false }
+        try scanner.beginArray()
+        while try scanner.nextElement() {
+          var fields: [String: String] = [:]
+          try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+            guard name == "key" || name == "value" else { return false }
+            fields[name] = try scanner.readString()
+            return true
+          }
+          settings[try ReplyReader.required(fields["key"], "key")] = fields["value"]
+        }
+        return true
+      }
+      return settings
+    }.0
+  }
+
+  /// Carries out one step of a CA rotation on the node that responds. A step may be repeated.
+  package func updateCA(_ pem: String, signature: String) async throws(ClientError) {
+    var request = HTTPRequest(post: "/v1/cluster/ca") { json in
+      json.member("pem", pem)
+      json.member("signature", signature)
+    }
+    request.takesTimeout = false
+    try await send(request, ifUnknown: .sendAgain)
+  }
+
   /// Uses up the token with this secret.
   package func join(secret: String) async throws(ClientError) -> JoinAnswer {
     var writer = JSONWriter()

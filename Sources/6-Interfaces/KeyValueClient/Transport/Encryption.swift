@@ -40,7 +40,7 @@ package final class Encryption: Sendable {
     }
     let pipeline = channel.pipeline.syncOperations
     // For an address the certificate must name that: a name alone goes into the greeting.
-    let name = Self.isAddress(endpoint.host) ? nil : endpoint.host
+    let name = current.serverName ?? (Self.isAddress(endpoint.host) ? nil : endpoint.host)
     try pipeline.addHandler(try NIOSSLClientHandler(context: context, serverHostname: name))
     try pipeline.addHandler(HandshakeWatcher(channel.eventLoop.makePromise()))
   }

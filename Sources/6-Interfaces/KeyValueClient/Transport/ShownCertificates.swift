@@ -7,7 +7,7 @@ package enum ShownCertificates {
   /// The certificates of the server at `endpoint`, in DER. Nothing is said to it, and the
   /// connection ends there.
   package static func ask(
-    _ endpoint: Endpoint, within time: Duration
+    _ endpoint: Endpoint, serverName: String, within time: Duration
   ) async throws(ExchangeFailure) -> [[UInt8]] {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let shown = loop.makePromise(of: [[UInt8]].self)
@@ -25,7 +25,8 @@ package enum ShownCertificates {
           let context = try NIOSSLContext(configuration: settings)
           let pipeline = channel.pipeline.syncOperations
           try pipeline.addHandler(
-            NIOSSLClientHandler(context: context, serverHostname: nil) { certificates, verdict in
+            NIOSSLClientHandler(context: context, serverHostname: serverName) {
+              certificates, verdict in
               shown.completeWith(Result { try certificates.map { try $0.toDERBytes() } })
               verdict.succeed(NIOSSLVerificationResult.failed)
             })

@@ -17,26 +17,31 @@ package final class ClientCertificates: Sendable {
   }
 
   /// From PEM files, which may be replaced at any time. Throws unless they are usable now.
-  package init(authority: String?, certificate: String?, key: String?) throws(CommandFailure) {
+  /// - Parameter base: whom to trust if there is no `authority`.
+  package init(
+    authority: String?, certificate: String?, key: String?,
+    beside base: ClientEncryption = ClientEncryption()
+  ) throws(CommandFailure) {
     if let half = certificate ?? key, certificate == nil || key == nil {
       let missing = key == nil ? "--key or QUOIN_KEY" : "--cert or QUOIN_CERT"
       throw CommandFailure(
         "a client certificate and its key belong together, but only \(half) is given: add "
           + missing, status: .usage)
     }
-    let first = ClientEncryption(
-      authority: try authority.map(Dialing.text), certificate: try certificate.map(Dialing.text),
-      key: try key.map(Dialing.text))
+    var first = base
+    first.authority = try authority.map(Dialing.text) ?? base.authority
+    (first.certificate, first.key) = (try certificate.map(Dialing.text), try key.map(Dialing.text))
     if let problem = Encryption.problem(with: first) {
       let files = [authority, certificate, key].compactMap { $0 }.joined(separator: ", ")
       throw CommandFailure("\(problem): check \(files)")
     }
     latest = Mutex(first)
     load = { previous, _ in
-      ClientEncryption(
-        authority: try Self.reread(authority) ?? previous.authority,
-        certificate: try Self.reread(certificate) ?? previous.certificate,
-        key: try Self.reread(key) ?? previous.key)
+      var next = previous
+      next.authority = try Self.reread(authority) ?? previous.authority
+      next.certificate = try Self.reread(certificate) ?? previous.certificate
+      next.key = try Self.reread(key) ?? previous.key
+      return next
     }
   }
 
@@ -48,7 +53,10 @@ package final class ClientCertificates: Sendable {
     load = { previous, now in
       try issued.withLock { issued in
         // In either direction, because the clock may be set back.
-        guard abs(now.timeIntervalSince(issued)) >= Limits.certificateReuse else { return previous }
+        let isOld = abs(now.timeIntervalSince(issued)) >= Limits.certificateReuse
+        guard try isOld || Dialing.text(folder.authorityFile) != previous.authority else {
+          return previous
+        }
         let renewed = try Self.issue(from: folder, at: now)
         issued = now
         return renewed
@@ -74,7 +82,7 @@ package final class ClientCertificates: Sendable {
 
   private static func issue(from folder: CertificateFolder, at now: Date) throws -> ClientEncryption
   {
-    var found = ClientEncryption(authority: try Dialing.text(folder.authorityFile))
+    var found = ClientEncryption(clusterCA: try Dialing.text(folder.authorityFile))
     if let authority = try? folder.authority() {
       let root = try authority.issue(to: .user("root"), at: now, life: Limits.certificateLifetime)
       found.certificate = try root.chainText

@@ -1,5 +1,6 @@
 internal import AdminSupport
 package import Certificates
+internal import ClientProtocol
 package import ClusterBootstrap
 internal import FoundationEssentials
 package import KeyValueClient
@@ -29,7 +30,10 @@ package struct Enrollment {
     }
     issuer.isSecure = true
     let shown: [[UInt8]]
-    do { shown = try await ShownCertificates.ask(issuer, within: timeout) } catch {
+    do {
+      shown = try await ShownCertificates.ask(
+        issuer, serverName: Authority.clusterName, within: timeout)
+    } catch {
       guard case .notSent(let reason) = error else { throw error }
       throw CommandFailure(
         "\(reason). The node that made the token must run, and be reached from here",
@@ -41,7 +45,7 @@ package struct Enrollment {
           + "be in between, or the token is an old one. It was not sent")
     }
     var configuration = ClientConfiguration(endpoints: [issuer], deadline: timeout)
-    configuration.encryption = ClientEncryption(authority: authority)
+    configuration.encryption = ClientEncryption(clusterCA: authority)
     let given = try await KeyValueClient(configuration).join(secret: token.secretText)
     return Enrollment(
       node: given.node, since: given.since,
@@ -50,6 +54,21 @@ package struct Enrollment {
 }
 
 extension Enrollment {
+  /// Falls back on what an earlier attempt has stored in `directory`, if the token is used up.
+  static func redeem(_ token: JoinToken, orReuse directory: String) async throws -> Enrollment {
+    do { return try await redeem(token) } catch let error as ClientError {
+      for path in try LocalCluster.dataDirectories(directory) where error.code == .badRequest {
+        let folder = CertificateFolder(in: path)
+        guard folder.isMade, let authority = try folder.authority(),
+          try authority.fingerprint == token.fingerprint,
+          case .node(let node, let since)? = try folder.holder()
+        else { continue }
+        return Enrollment(node: node, since: since, authority: authority)
+      }
+      throw error
+    }
+  }
+
   /// Creates the new node's directory, with its configuration and certificates. A directory from
   /// an earlier attempt with the same CA is reused, because a token works only once.
   ///

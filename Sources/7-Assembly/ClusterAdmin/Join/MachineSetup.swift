@@ -2,90 +2,177 @@ package import AdminSupport
 package import Certificates
 internal import ClusterBootstrap
 internal import Glibc
-package import KeyValueClient
-internal import LinuxNetwork
+internal import KeyValueClient
 package import NetworkTypes
 package import NodeConfig
+internal import PosixStorage
+internal import SystemPackage
 
 /// Turns an installed package into a node: writes its configuration and data, and starts its
-/// service. An interrupted setup may be repeated.
+/// service. It checks what it can first, undoes a failed start, and may be repeated.
 package struct MachineSetup {
+  /// What the operator has asked for.
+  package struct Options {
+    package var configuration = InstalledNode.configuration
+    package var data = "/var/lib/quoin"
+    /// An IP address, or "none"; nil: as the cluster or the configuration has it.
+    package var vip: String?
+    package var backups: String?
+
+    package init() {}
+  }
+
   /// Holds the node's data directory, nK. Absolute.
   package let directory: String
-  private let config: String
-  private let client: HostPort
-  private let peer: HostPort
-  private let vip: String?
+  /// The node that has data here already.
+  package let existing: LocalNode?
+  let client: HostPort
+  let peer: HostPort
+  let configuration: MachineConfiguration
+  let hasOwnVIP: Bool
+  let monitor: any ProgressMonitor
+  private let chosen: MachineConfiguration.Values
 
-  /// Throws if `data` already holds a node.
-  /// - Parameter configuration: the path of an existing node.yaml.
+  /// Changes nothing, except to finish an interrupted creation.
   package init(
-    configuration: String, data: String, client: HostPort, peer: HostPort, vip: String?
-  ) throws(CommandFailure) {
-    directory = try Paths.absolute(data)
-    config = configuration
-    self.client = client
-    self.peer = peer
-    self.vip = vip
+    client: HostPort, peer: HostPort, _ options: Options, monitor: any ProgressMonitor
+  ) async throws(CommandFailure) {
+    guard !ServiceManager.isPresent || geteuid() == 0 else {
+      throw CommandFailure("setup configures a system service: run it as root", status: .usage)
+    }
+    (self.client, self.peer, self.monitor) = (client, peer, monitor)
+    directory = try Self.checked(directory: options.data, "--data")
+    configuration = try MachineConfiguration(at: options.configuration)
+    hasOwnVIP = options.vip != nil
+    try OwnAddress.check(client.host)
+    var chosen = try MachineConfiguration.virtualAddress(options.vip ?? "none", beside: client.host)
+    if let backups = options.backups {
+      chosen.append((.backupTo, try Self.checked(directory: backups, "--backup")))
+    }
+    self.chosen = chosen
     try ClusterCreation.finishInterrupted(directory)
-    if case .occupied(let full, _) = try ClusterCreation.survey(directory) {
+    existing = try LocalNode.all(in: directory).first
+    _ = try configuration.revised(with: file(1).values + chosen)
+    try await checkMachine()
+  }
+
+  private static func checked(directory: String, _ flag: String) throws(CommandFailure) -> String {
+    let path = try Paths.absolute(directory)
+    guard ServiceManager.isPresent else { return path }
+    let hidden = ["/home", "/root", "/tmp", "/var/tmp"].first { (path + "/").hasPrefix($0 + "/") }
+    guard hidden == nil, !path.contains(where: { $0.isWhitespace || "%\"'\\".contains($0) }) else {
+      let problem = hidden.map { "the service cannot see \($0)" } ?? "it has special characters"
       throw CommandFailure(
-        "\(directory) has the data of a node already (\(full.joined(separator: ", "))): let "
-          + "node.data in \(config) name it, and start it with 'systemctl start "
-          + "\(ServiceManager.unit)'; nothing was changed")
+        "\(flag) \(path) cannot be used, because \(problem); nothing was changed", status: .usage)
+    }
+    return path
+  }
+
+  private func checkMachine() async throws(CommandFailure) {
+    let configured = configuration.original.flatMap(NodeFile.init)
+    if let other = configured?.data, other != existing?.data, access(other + "/identity", F_OK) == 0
+    {
+      throw CommandFailure(
+        "this machine already has a node, with its data in \(other): pass its parent directory as "
+          + "--data, or stop the service and move the data away; nothing was changed")
+    }
+    guard let existing else {
+      try ClusterCreation(directory: directory, nodes: [file(1)]).checkIsFree()
+      // A node that an earlier attempt has left waiting is restarted.
+      guard try configured?.data.flatMap(NodeProcess.running) == nil else { return }
+      return try await AddressCheck.checkAreFree(
+        [client, peer], "stop it, or choose --client-port and --peer-port; nothing was changed")
+    }
+    guard let configured, configured.data == existing.data,
+      configured.client != client || configured.peer != peer
+    else { return }
+    throw CommandFailure(
+      "this machine is already node \(existing.id) at \(configured.client): to move it, see kvctl "
+        + "member address; to start over, stop the service and delete \(existing.data); nothing "
+        + "was changed")
+  }
+
+  func file(_ id: UInt64) -> NodeFile {
+    NodeFile(id: id, data: "\(directory)/n\(id)", client: client, peer: peer)
+  }
+
+  /// Creates a cluster with this machine as node 1, and starts it.
+  /// - Parameters:
+  ///   - authority: nil for a cluster without TLS and authentication.
+  ///   - restoration: the state that it begins with, users included.
+  package func createCluster(
+    with authority: Authority?, from restoration: Restoration? = nil
+  ) async throws(CommandFailure) {
+    try Self.prepare(directory)
+    let creation = ClusterCreation(
+      directory: directory, nodes: [file(1)], authority: authority,
+      authentication: authority == nil ? .disabled : .generatedPassword)
+    // The data first: with a configuration alone, this machine would wait for a cluster.
+    if let restoration { try restoration.run(creation) } else { try creation.run() }
+    do throws(CommandFailure) { try await start(1) } catch {
+      try? DirectoryRemoval.removeNode("\(directory)/n1")
+      unlink(RootPassword(in: directory).file)
+      throw error
     }
   }
 
-  /// Creates a cluster with this machine as node 1.
-  /// - Parameter isSecure: enables TLS and authentication.
-  package func createCluster(isSecure: Bool) throws(CommandFailure) {
-    let file = file(1)
-    let text = try revised(file)
-    // The cluster first: with a configuration alone, this machine would wait for one.
-    try ClusterCreation(
-      directory: directory, nodes: [file], authority: isSecure ? try .made() : nil,
-      authentication: isSecure ? .generatedPassword : .disabled
-    ).run()
-    try ClusterCreation.write(text, to: config)
+  /// Writes the configuration and starts the service. If that fails, both are as they were before.
+  /// - Parameter inherited: settings of the cluster, which the operator's options override.
+  package func start(
+    _ id: UInt64, inherited: [(key: ConfigurationKey, value: String)] = []
+  ) async throws(CommandFailure) {
+    let others = inherited.filter { value in !chosen.contains { $0.key == value.key } }
+    let values = (chosen + others).enumerated()
+      .sorted { ($0.element.key.section, $0.offset) < ($1.element.key.section, $1.offset) }
+    let revised = try configuration.revised(with: file(id).values + values.map(\.element))
+    let directories = [directory] + (revised[.backupTo].map { [$0] } ?? [])
+    for path in directories { try Self.prepare(path) }
+    try configuration.write(revised)
+    guard ServiceManager.isPresent else {
+      return monitor.warn(
+        "no systemd runs here: start the node with  kvnode --config \(configuration.path)")
+    }
+    do throws(CommandFailure) {
+      try await ServiceManager.allow(directories)
+      try await ServiceManager.start(
+        restarting: existing == nil || revised.text != configuration.original?.text)
+      try await ServiceManager.enable()
+    } catch {
+      await undoStart()
+      throw CommandFailure("\(error.message); the setup was undone", status: error.status)
+    }
   }
 
-  /// Writes the certificates and the configuration of the node that `token` names. Repeating this
-  /// takes another token for the same ID.
-  package func prepareJoin(with token: JoinToken) async throws -> NodeFile {
-    // An error in the configuration must not use up the token.
-    _ = try revised(file(1))
-    let given = try await Enrollment.redeem(token)
-    let file = file(given.node)
-    let text = try revised(file)
-    try given.write(for: file, in: "\(directory)/n\(file.id)")
-    try ClusterCreation.write(text, to: config)
-    return file
+  func undoStart() async {
+    configuration.restore()
+    guard ServiceManager.isPresent else { return }
+    try? await ServiceManager.stop()
+    if existing != nil, configuration.original != nil {
+      try? await ServiceManager.start(restarting: false)
+    } else {
+      try? await ServiceManager.allow([])
+    }
   }
 
-  /// Writes the configuration of a new member of a cluster without TLS.
-  package func prepareJoin(through cluster: KeyValueClient) async throws -> NodeFile {
-    let members = try await cluster.members().members
-    // When an interrupted setup is repeated, the node keeps its ID.
-    let own = members.first { $0.clientAddress == "\(client)" }
-    let next = (members.map(\.id.number).max() ?? 0) + 1
-    let file = file(own?.id.number ?? next)
-    try ClusterCreation.write(try revised(file), to: config)
-    return file
+  /// Creates a directory for the service, or hands it an empty one.
+  static func prepare(_ path: String) throws(CommandFailure) {
+    let files = PosixFileSystem(root: path)
+    do { try files.makeRoot() } catch { throw CommandFailure("cannot create \(path): \(error)") }
+    guard geteuid() == 0, let user = getpwnam(ServiceManager.user)?.pointee,
+      (try? files.list(""))?.allSatisfy({ $0 == "lost+found" }) == true
+    else { return }
+    _ = chown(path, user.pw_uid, user.pw_gid)
+    chmod(path, 0o750)
   }
 
-  /// Starts the systemd service, or warns that there is no systemd.
-  package func startService(monitor: any ProgressMonitor) async throws {
-    if ServiceManager.isPresent { return try await ServiceManager.startNode() }
-    monitor.warn("no systemd runs here: start the node with  kvnode --config \(config)")
-  }
-
-  /// Waits until the node responds.
-  package func waitForResponse() async throws(CommandFailure) {
+  /// Waits until the node responds, which without systemd is when the operator has started it.
+  func waitForResponse() async throws(CommandFailure) -> NodeAnswer {
     let endpoint = Endpoint(self.client)
     let client = Dialing.client(endpoint, within: .seconds(1))
     defer { client.close() }
     let end = ContinuousClock.now + ClusterStart.timeout
-    while (try? await client.node()) == nil {
+    while true {
+      if let node = try? await client.node() { return node }
       guard ContinuousClock.now < end else {
         throw CommandFailure(
           "the node does not answer at \(endpoint): see journalctl -u \(ServiceManager.unit), and "
@@ -93,54 +180,5 @@ package struct MachineSetup {
       }
       try? await Task.sleep(for: .milliseconds(100))
     }
-  }
-
-  private func file(_ id: UInt64) -> NodeFile {
-    NodeFile(id: id, data: "\(directory)/n\(id)", client: client, peer: peer)
-  }
-
-  private func revised(_ file: NodeFile) throws(CommandFailure) -> String {
-    guard access(config, F_OK) == 0 else {
-      throw CommandFailure(
-        "there is no \(config): install the package, or copy its node.yaml there", status: .usage)
-    }
-    guard let revised = file.applied(to: try LocalCluster.configuration(at: config)) else {
-      throw CommandFailure(
-        "\(config) needs a line each for node.id, node.data, listen.client and listen.peer: add "
-          + "what is missing, with any value; nothing was changed", status: .usage)
-    }
-    let text = revised.text + (try addressSection(beside: revised))
-    guard (try? ConfigurationFile(text: text)) != nil else {
-      throw CommandFailure(
-        "cannot append a vip section to \(config): add it yourself and leave --vip out; nothing "
-          + "was changed", status: .usage)
-    }
-    return text
-  }
-
-  /// What `--vip` adds to a configuration.
-  private func addressSection(beside file: ConfigurationFile) throws(CommandFailure) -> String {
-    guard let vip else { return "" }
-    guard let address = IPAddress(vip), address != IPAddress(client.host),
-      let interface = HostInterface.reaching(address)
-    else {
-      throw CommandFailure(
-        "--vip must be a free address in one of this machine's networks, without port or length; "
-          + "nothing was changed", status: .usage)
-    }
-    let section = """
-
-      vip:
-        mode: interface
-        address: "\(address)"
-        interface: "\(interface)"
-
-      """
-    if file.text.hasSuffix(section) { return "" }
-    guard !file.hasSection("vip") else {
-      throw CommandFailure(
-        "\(config) has a section vip already: leave --vip out; nothing was changed", status: .usage)
-    }
-    return section
   }
 }

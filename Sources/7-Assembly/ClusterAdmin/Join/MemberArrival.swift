@@ -15,6 +15,8 @@ package struct MemberArrival {
 
   let node: NodeID
   let goal: Standing
+  /// The disk that the member must have; nil: any.
+  var disk: DiskIncarnation?
   private var firstLag: UInt64?
   private let monitor: any ProgressMonitor
 
@@ -30,7 +32,8 @@ package struct MemberArrival {
       return .underWay(lag: membership[node]?.lag)
     }
     guard let member = membership[node] else { return goal == .stranger ? .arrived : .left }
-    return member.standing == goal ? .arrived : .underWay(lag: member.lag)
+    return member.standing == goal && member.disk == disk ?? member.disk
+      ? .arrived : .underWay(lag: member.lag)
   }
 
   /// Polls until the member has reached its goal.
@@ -77,6 +80,6 @@ package struct MemberArrival {
   private static func departure(of node: NodeID) -> CommandFailure {
     CommandFailure(
       "node \(node.number) left again: the leader did not reach it, or it did not keep up with the "
-        + "writes; check that it runs and that --peer is its address, then add it again")
+        + "writes; check that it runs and that no firewall blocks its peer port, then add it again")
   }
 }

@@ -1,12 +1,14 @@
-internal import AdminSupport
-internal import KeyValueClient
+package import AdminSupport
+internal import Glibc
+package import KeyValueClient
 internal import NIOCore
 internal import NIOPosix
+internal import NetworkTypes
 
 /// The address under which others see this machine.
-enum OwnAddress {
+package enum OwnAddress {
   /// The one that leads to `place`: the kernel chooses it, and nothing is sent.
-  static func toward(_ place: Endpoint) async throws(CommandFailure) -> String {
+  package static func toward(_ place: Endpoint) async throws(CommandFailure) -> String {
     do {
       let channel = try await DatagramBootstrap(group: MultiThreadedEventLoopGroup.singleton)
         .connect(host: place.host, port: Int(place.port)).get()
@@ -14,5 +16,27 @@ enum OwnAddress {
       if let own = channel.localAddress?.ipAddress { return own }
     } catch {}
     throw CommandFailure("no way leads to \(place): name this machine's address with --host")
+  }
+
+  /// Throws unless a node can listen at `host` and be reached there by other machines.
+  static func check(_ host: String) throws(CommandFailure) {
+    func failure(_ problem: String) -> CommandFailure {
+      CommandFailure("--host \(host) \(problem); nothing was changed", status: .usage)
+    }
+    guard let place = try? SocketAddress.makeAddressResolvingHost(host, port: 0),
+      let address = place.ipAddress.flatMap({ IPAddress($0) })
+    else { throw failure("is no IP address, and no name that resolves") }
+    let advice = "name an address that `ip address` shows"
+    guard !address.isUnspecified, !address.isMulticast else {
+      throw failure("is not the address of one machine: \(advice)")
+    }
+    guard !address.isLoopback || IPAddress(host) != nil || host == "localhost" else {
+      throw failure(
+        "resolves to \(address) here, which other machines cannot reach: \(advice), or correct "
+          + "/etc/hosts")
+    }
+    guard PortOwner.bindError(place) != EADDRNOTAVAIL else {
+      throw failure("is not an address of this machine: \(advice)")
+    }
   }
 }

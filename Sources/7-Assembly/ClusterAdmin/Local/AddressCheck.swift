@@ -36,7 +36,7 @@ package enum AddressCheck {
     files.first?.virtualAddress.map { [$0] } ?? []
   }
 
-  private static func checkAreFree(
+  static func checkAreFree(
     _ addresses: [HostPort], _ advice: String
   ) async throws(CommandFailure) {
     for address in addresses {

@@ -1,17 +1,22 @@
 package import AdminSupport
 package import Certificates
 internal import ClusterBootstrap
+internal import Glibc
 package import KeyValueClient
 internal import NodeConfig
 internal import PosixStorage
+internal import RaftTypes
 internal import WriteAheadLog
 
 /// A node of this machine, found by its data: its configuration may lie anywhere.
 package struct LocalNode {
   package let id: UInt64
   package let data: String
-  /// Its address for clients; nil if its configuration is not beside its data.
+  let cluster: ClusterID
+  /// Its address for clients; nil if its configuration was not found.
   package let client: Endpoint?
+  /// Whether it is the `InstalledNode`.
+  package let isInstalled: Bool
 
   package var folder: CertificateFolder { CertificateFolder(in: data) }
 
@@ -20,14 +25,29 @@ package struct LocalNode {
     let absolute = try Paths.absolute(directory)
     let known = try LocalCluster(directory: absolute).nodes
     let places = try LocalCluster.dataDirectories(absolute)
+    for place in places where access(place + "/identity", R_OK) != 0 && errno == EACCES {
+      throw CommandFailure("cannot read \(place): permission denied; run as root")
+    }
+    let installed = InstalledNode.find()
     return places.compactMap { place in
       let files = PosixFileSystem(root: place, access: .readOnly)
       guard let identity = try? LogContents.identity(files) else { return nil }
       let id = identity.node.number
+      let isInstalled = installed?.data == place
+      let file = isInstalled ? installed : known.first { $0.file.id == id }?.file
       return LocalNode(
-        id: id, data: place,
-        client: known.first { $0.file.id == id }.map { Endpoint($0.file.client) })
+        id: id, data: place, cluster: identity.cluster, client: file.map { Endpoint($0.client) },
+        isInstalled: isInstalled)
     }
+  }
+
+  /// A client of this node that is root by the CA's key, if the node has TLS.
+  package func administrator(within deadline: Duration) throws(CommandFailure) -> KeyValueClient {
+    guard let client else {
+      throw CommandFailure("the configuration of the node in \(data) was not found")
+    }
+    try Dialing.encrypt(asNodeWillIn: data)
+    return Dialing.client(client, within: deadline)
   }
 
   /// A node that has the CA's key.
@@ -40,8 +60,8 @@ package struct LocalNode {
     }
     guard let found = nodes.first(where: { $0.folder.isMade }) else {
       throw CommandFailure(
-        "the connections of the nodes in \(directory) are plain, and need no token: kvctl member "
-          + "add takes a new one in; kvctl cluster secure encrypts")
+        "the cluster in \(directory) has no TLS, so it has no CA and needs no token: add nodes with "
+          + "kvctl setup --join ADDRESS or kvctl member add, or run kvctl cluster secure")
     }
     return found
   }

@@ -21,7 +21,7 @@ package struct PortOwner: Equatable {
   static func obstacle(at endpoint: Endpoint) async -> String? {
     guard
       let place = try? SocketAddress.makeAddressResolvingHost(
-        endpoint.host, port: Int(endpoint.port)), isTaken(place)
+        endpoint.host, port: Int(endpoint.port)), bindError(place) == EADDRINUSE
     else { return nil }
     let sockets = ListeningSocket.all().filter { socket in
       place.ipAddress.flatMap { IPAddress($0) }.map { socket.serves($0, endpoint.port) } ?? false
@@ -34,17 +34,17 @@ package struct PortOwner: Equatable {
     return "node \(node.id) of \(cluster), which knows itself as process \(node.pid)"
   }
 
-  /// Whether bind(2) says so, with the options that kvnode has.
-  private static func isTaken(_ place: SocketAddress) -> Bool {
+  /// The error number of bind(2), with the options that kvnode has.
+  static func bindError(_ place: SocketAddress) -> Int32? {
     let family = place.protocol == .inet6 ? AF_INET6 : AF_INET
     let descriptor = socket(family, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    guard descriptor >= 0 else { return false }
+    guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
     var yes: Int32 = 1
     setsockopt(
       descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout.size(ofValue: yes)))
     return place.withSockAddr { address, length in
-      bind(descriptor, address, socklen_t(length)) != 0 && errno == EADDRINUSE
+      bind(descriptor, address, socklen_t(length)) == 0 ? nil : errno
     }
   }
 

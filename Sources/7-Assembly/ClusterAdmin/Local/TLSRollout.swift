@@ -2,7 +2,8 @@ package import AdminSupport
 package import Certificates
 internal import ClusterBootstrap
 internal import FoundationEssentials
-internal import KeyValueClient
+package import KeyValueClient
+internal import RaftTypes
 
 /// Enables TLS on the running nodes of this machine, which pick the change up from their
 /// directories.
@@ -24,6 +25,24 @@ package struct TLSRollout {
     try await issueCertificates(token: token)
     for node in nodes where try node.folder.wanted() == .off { try node.folder.want(.both) }
     try await wait { $0.modes.clients != .off && $0.modes.members != .off }
+  }
+
+  /// Throws unless these members have this machine's CA: without it, `finish` would cut them off.
+  package func checkAreReady(_ members: [MembershipAnswer.Member]) async throws {
+    guard let folder = nodes.first?.folder, folder.isMade else {
+      throw CommandFailure("TLS is not prepared here: run kvctl cluster secure without --finish")
+    }
+    let trusted = try folder.trustedAuthorities()
+    for member in members {
+      guard let endpoint = Endpoint(member.clientAddress) else { continue }
+      let shown = try? await ShownCertificates.ask(
+        endpoint, serverName: Authority.clusterName, within: .seconds(5))
+      guard !(shown ?? []).compactMap(TrustedAuthority.init(der:)).contains(where: trusted.contains)
+      else { continue }
+      throw CommandFailure(
+        "node \(member.id.number) at \(endpoint) is down or does not have this CA, and would be cut "
+          + "off: run the command that kvctl cluster secure prints for it; nothing was changed")
+    }
   }
 
   /// Waits until TLS has replaced every plaintext connection between members.

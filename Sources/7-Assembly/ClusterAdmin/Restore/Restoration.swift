@@ -1,16 +1,17 @@
 package import AdminSupport
+internal import Backups
 internal import ClusterBootstrap
+internal import FoundationEssentials
 package import KeyValueClient
 package import KeyValueStore
 internal import NodeConfig
 internal import PosixStorage
-internal import RaftTypes
+package import RaftTypes
 internal import WriteAheadLog
 
 /// Writes data directories whose state is a snapshot.
 package struct Restoration {
-  private let source: SnapshotSource
-  private let plan: RestorePlan
+  package let plan: RestorePlan
   /// What the nodes begin with.
   package let state: Store
   private let descriptor: SnapshotDescriptor
@@ -19,17 +20,45 @@ package struct Restoration {
   package init(_ source: SnapshotSource, _ plan: RestorePlan, _ id: RestoreID)
     throws(CommandFailure)
   {
-    self.source = source
-    self.plan = plan
-    var state: Store
     do throws(LogFault) {
-      state = try source.load()
+      self.init(try source.load(), plan, id)
     } catch {
       throw SnapshotSource.failure(error, source.path)
     }
+  }
+
+  private init(_ store: Store, _ plan: RestorePlan, _ id: RestoreID) {
+    var state = store
     state.resume(at: id.second)
-    self.state = state
-    descriptor = plan.descriptor(of: state.stateHash)
+    (self.plan, self.state, descriptor) = (plan, state, plan.descriptor(of: state.stateHash))
+  }
+
+  /// A cluster of one node, from a backup directory or a snapshot file.
+  ///
+  /// Its epoch is the time in milliseconds. A backup does not know which epochs came after it, and
+  /// two independent restores must not take each other's nodes for their own.
+  package init(
+    from path: String, at time: LogTime?, peer: Endpoint, client: Endpoint,
+    monitor: any ProgressMonitor
+  ) async throws {
+    let (store, snapshot): (Store, SnapshotDescriptor)
+    if FileKind.of(path) == .directory {
+      let state = try await BackupDirectory(path, at: time, monitor: monitor)
+        .state(overwritesKeys: false)
+      (store, snapshot) = (state.store, state.descriptor)
+    } else {
+      let source = try SnapshotSource(path, monitor: monitor)
+      guard time == nil else {
+        throw CommandFailure("--at needs a backup directory, not a snapshot", status: .usage)
+      }
+      do throws(LogFault) { (store, snapshot) = (try source.load(), source.descriptor) } catch {
+        throw SnapshotSource.failure(error, path)
+      }
+    }
+    let id = try RestoreID.validOrNew(nil)
+    let epoch = max(snapshot.cluster.epoch + 1, UInt64(Date().timeIntervalSince1970 * 1000))
+    let members = try MemberList("1=\(peer)/\(client)")
+    self.init(store, try RestorePlan(snapshot, members, id, as: .later(epoch: epoch)), id)
   }
 
   /// Makes `directory` the one of `node`. Throws, having changed nothing, when it holds anything.
@@ -60,10 +89,12 @@ package struct Restoration {
         virtualAddress: virtualAddress?.hostPort)
     }
     try ClusterCreation.finishInterrupted(absolute)
-    try ClusterCreation(directory: absolute, nodes: nodes).run(
-      epoch: plan.descriptor.cluster.epoch
-    ) { (file, place) throws(CommandFailure) in
-      try format(place, "\(absolute)/n\(file.id)", file.id)
+    try run(ClusterCreation(directory: absolute, nodes: nodes))
+  }
+
+  func run(_ creation: ClusterCreation) throws(CommandFailure) {
+    try creation.run(epoch: plan.descriptor.cluster.epoch) { (file, place) throws(CommandFailure) in
+      try format(place, "\(creation.directory)/n\(file.id)", file.id)
     }
   }
 

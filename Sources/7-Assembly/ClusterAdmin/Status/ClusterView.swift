@@ -69,17 +69,28 @@ extension ClusterView {
           + "\(other.endpoint); name the endpoints of one", status: .usage)
     }
     guard let view = ClusterView(answers) else {
+      for (endpoint, result) in zip(endpoints, results) {
+        guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
+          await Dialing.client(endpoint, within: timeout).isLeaderless()
+        else { continue }
+        throw CommandFailure(
+          "no quorum: the node at \(endpoint) is running, but cannot reach a majority of the "
+            + "voters. Start them, or see kvctl recover if their disks are lost",
+          status: .unavailable)
+      }
       // A node that refuses, or that is not trusted, is there all the same.
       for case .failure(let error) in results
-      where [.unauthenticated, .badRequest].contains(error.code)
+      where ![.connectionLost, .timeout].contains(error.code)
         || error.message.contains("certificate") || error.message.contains("TLS")
       {
         throw CommandFailure(error.message, status: CommandFailure.Status(error))
       }
       let asked = endpoints.map(\.description).joined(separator: ", ")
+      let advice =
+        InstalledNode.find() == nil
+        ? "start the cluster (kvctl cluster up)" : "see systemctl status \(ServiceManager.unit),"
       throw CommandFailure(
-        "no node answers at \(asked): start the cluster (kvctl cluster up) or name --endpoints",
-        status: .unavailable)
+        "no node answers at \(asked): \(advice) or name --endpoints", status: .unavailable)
     }
     return view
   }

@@ -32,6 +32,8 @@ package struct NodeConfiguration: Sendable {
   package let logFormat: LogFormat
   /// Where it is noted who changed what; nil: nowhere.
   let auditFile: String?
+  /// What a joining node inherits.
+  let sharedSettings: [(key: String, value: String)]
   /// Adds metrics that only the owner of the process can provide, such as those of its heap.
   package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
 
@@ -82,10 +84,19 @@ package struct NodeConfiguration: Sendable {
       throw .unusable(.logFormat, format, "text or json")
     }
     self.logFormat = logFormat
+    let defaults: [ConfigurationKey: String] = [.historyKeep: "all", .profile: "lan"]
+    sharedSettings = ConfigurationKey.inherited.compactMap { key in
+      (values[key] ?? defaults[key]).map { (key.rawValue, $0) }
+    }
     auditFile = values[.auditFile]
     if let auditFile, !auditFile.hasPrefix("/") {
       throw .unusable(.auditFile, auditFile, "a path from the root, as /var/log/quoin/audit.log")
     }
+  }
+
+  /// Checks what a start would check before it opens the log, and changes nothing.
+  package func check() throws {
+    try StartFault.naming("TLS") { try security.check() }
   }
 
   private static func history(_ values: ConfigurationValues) throws(ConfigurationFault)

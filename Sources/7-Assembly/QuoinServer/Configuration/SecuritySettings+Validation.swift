@@ -1,9 +1,16 @@
 import Certificates
+import Foundation
 import NodeConfig
 
 // A security setting takes effect or stops the start. Whether it can take effect depends on the
 // TLS modes, which come from the data directory unless the configuration sets them.
 extension SecuritySettings {
+  /// Validates the settings and the files that they name, without writing any.
+  func check() throws {
+    try validate(for: modes(wanted: try wishes.folder.wanted()))
+    try wishes.checkFiles(at: Date())
+  }
+
   /// Throws if a setting would be ignored under these modes.
   func validate(for modes: EncryptionModes) throws(ConfigurationFault) {
     if wishes.userAuthority != nil, wishes.asking == .no {

@@ -113,6 +113,11 @@ final class Node: RunningNode {
   private func wire(_ disk: RecoveredDisk) {
     gateway.snapshots = snapshots
     gateway.security = security
+    security.memberHosts = { [weak replica, id = configuration.id] in
+      let own = replica?.replica.state.core.membership?.members[id]
+      return own.flatMap { Endpoint($0.clientAddress) }.map { [$0.host] } ?? []
+    }
+    server.sharedSettings = configuration.sharedSettings
     (gateway.etcd, gateway.scans, gateway.memoryLimit) = (etcd, scans, memory.limitInForce)
     if let settings = configuration.backups {
       let backups = NodeBackups(

@@ -13,6 +13,8 @@ final class ClientEncryption: ClientSecurity {
   private let wishes: TLSWishes
   private let loop: any EventLoop
   private let membership: () -> UInt64
+  /// Receives what an update of the CA has changed.
+  var report: ([NodeCertificates.Note]) -> Void = { _ in }
 
   /// - Parameter membership: the index of the one that this node knows.
   init(
@@ -26,7 +28,9 @@ final class ClientEncryption: ClientSecurity {
     self.membership = membership
   }
 
-  func encryption() throws -> any ChannelHandler { try certificates.forClient() }
+  func encryption(for channel: any Channel) -> any ChannelHandler {
+    certificates.forClient(on: channel)
+  }
 
   func callerName(on channel: any Channel) -> String? {
     // A node is no user: its certificate opens nothing here.
@@ -54,8 +58,21 @@ final class ClientEncryption: ClientSecurity {
     }
   }
 
+  func updateCA(_ text: String, signature: String, _ completion: @escaping (ClientError?) -> Void) {
+    NIOThreadPool.singleton.runIfActive(eventLoop: loop) { [certificates] in
+      try certificates.apply(AuthorityUpdate(text: text, signature: signature), at: Date())
+    }.assumeIsolated().whenComplete { [report] result in
+      switch result {
+      case .success(let notes):
+        report(notes)
+        completion(nil)
+      case .failure(let fault): completion(.badRequest("\(fault)"))
+      }
+    }
+  }
+
   private static let refusal = ClientError(
     .badRequest,
-    "this token is no good: it was used, or an hour has passed. kvctl member token makes another",
+    "the join token was already used or has expired; kvctl member token makes another",
     outcome: .notApplied, retryable: false)
 }

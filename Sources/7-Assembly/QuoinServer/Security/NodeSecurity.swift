@@ -22,13 +22,15 @@ final class NodeSecurity {
   private weak var server: HTTPServer?
   private var clock: RepeatedTask?
   private var lastFault: String?
+  /// This node's addresses in the membership, which may differ from those that it listens on.
+  var memberHosts: () -> [String] = { [] }
 
   /// Fails when something is to be encrypted and cannot be.
   init(_ settings: SecuritySettings, on loop: any EventLoop, log: Logger) throws {
     self.settings = settings
     self.loop = loop
     self.log = log
-    let look = try SecurityLook(settings, nil, previous: .off, since: nil, plain: 0)
+    let look = try SecurityLook(settings, nil, previous: .off, since: nil, hosts: [], plain: 0)
     take(look)
   }
 
@@ -56,10 +58,11 @@ final class NodeSecurity {
   private func look() {
     let this = NIOLoopBound(self, eventLoop: loop)
     let (settings, certificates, modes) = (settings, certificates, modes)
-    let since = hub?.ownMembership?.number
+    let (since, hosts) = (hub?.ownMembership?.number, memberHosts())
     let plain = hub?.plainConnections ?? 0
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
-      try SecurityLook(settings, certificates, previous: modes, since: since, plain: plain)
+      try SecurityLook(
+        settings, certificates, previous: modes, since: since, hosts: hosts, plain: plain)
     }.whenComplete { result in
       switch result {
       case .success(let look): this.value.take(look)
@@ -86,12 +89,11 @@ final class NodeSecurity {
       modes.members == .off
       ? nil : MemberEncryption(certificates, allowsPlain: modes.members == .both)
     guard let server else { return }
-    server.security =
-      modes.clients == .off
-      ? nil
-      : ClientEncryption(
-        certificates, settings.wishes, servesPlain: modes.clients == .both, on: loop
-      ) { [weak hub] in hub?.knownMembership.number ?? 0 }
+    let encryption = ClientEncryption(
+      certificates, settings.wishes, servesPlain: modes.clients == .both, on: loop
+    ) { [weak hub] in hub?.knownMembership.number ?? 0 }
+    encryption.report = { [weak self] notes in for note in notes { self?.tell(note) } }
+    server.security = modes.clients == .off ? nil : encryption
     if modes.clients == .on { server.endPlainConnections() }
   }
 

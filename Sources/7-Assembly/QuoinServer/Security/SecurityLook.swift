@@ -13,10 +13,11 @@ struct SecurityLook: Sendable {
   ///   - known: what the node uses now.
   ///   - previous: the modes in use.
   ///   - since: the membership that it belongs to.
+  ///   - hosts: its addresses in that membership.
   ///   - plain: connections with members that anybody can read.
   init(
     _ settings: SecuritySettings, _ known: NodeCertificates?, previous: EncryptionModes,
-    since: UInt64?, plain: Int
+    since: UInt64?, hosts: [String], plain: Int
   ) throws {
     let folder = settings.wishes.folder
     let modes: EncryptionModes
@@ -24,7 +25,7 @@ struct SecurityLook: Sendable {
       modes = try Self.modes(settings, after: previous)
     } catch {
       // The node goes on in its current modes, so its certificate must still be renewed.
-      _ = known?.refresh(since: since, at: Date())
+      _ = known?.refresh(since: since, hosts: hosts, at: Date())
       throw error
     }
     guard modes != .off else {
@@ -34,7 +35,7 @@ struct SecurityLook: Sendable {
       return
     }
     let current = try known ?? NodeCertificates(settings.wishes, at: Date())
-    notes = current.refresh(since: since, at: Date())
+    notes = current.refresh(since: since, hosts: hosts, at: Date())
     guard modes.members == .off || current.hasAuthority else {
       throw CertificateFault(
         "tls.members needs the cluster's authority in \(folder.path): kvctl cluster secure makes it"

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 
 /// Which local cluster.
 struct ClusterDirectory: ParsableArguments {
@@ -7,4 +8,13 @@ struct ClusterDirectory: ParsableArguments {
   var data = Self.defaultData
 
   static let defaultData = "quoin-data"
+
+  /// For commands that work on a member: without a local cluster, that of the installed node.
+  var ofMember: String {
+    guard data == Self.defaultData, FileKind.of(data) == .nothing else { return data }
+    return InstalledNode.directory ?? data
+  }
+
+  /// What a printed command needs to mean the same directory.
+  var option: String { data == Self.defaultData ? "" : " --data \(data)" }
 }

@@ -1,9 +1,9 @@
 internal import ArgumentParser
 internal import Certificates
+internal import ClientProtocol
 internal import ClusterAdmin
 internal import FoundationEssentials
 internal import KeyValueClient
-internal import NodeConfig
 internal import RaftTypes
 
 struct ClusterSecure: AsyncParsableCommand {
@@ -18,8 +18,8 @@ struct ClusterSecure: AsyncParsableCommand {
       need https:// endpoints and the CA certificate.
 
       Examples:
-        kvctl cluster secure --data /var/lib/quoin
-        kvctl cluster secure --data /var/lib/quoin --finish
+        kvctl cluster secure
+        kvctl cluster secure --finish
       """)
 
   @Argument(help: "Token printed by the first machine.") var token: String?
@@ -30,20 +30,30 @@ struct ClusterSecure: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let nodes = try LocalNode.all(in: place.data)
+    let nodes = try LocalNode.all(in: place.ofMember)
     guard !nodes.isEmpty else {
       throw CommandFailure(
         "\(place.data) holds no node: name the directory of this machine's nodes with --data",
         status: .usage)
     }
-    let others = try await strangers(nodes)
     let last = EncryptionModes(clients: keepPlainClients ? .both : .on, members: .on)
     let rollout = TLSRollout(nodes, monitor: TerminalMonitor())
-    if !finish {
+    let members: [MembershipAnswer.Member]
+    do { members = try await self.members(nodes) } catch let error as ClientError
+      where error.code == .unauthenticated && !finish && !Dialing.isEncrypted
+    {
+      // Whoever can write to the data directory needs no password: with TLS, the CA's key is root.
       try await rollout.begin(token: token)
-      guard others.isEmpty else { return try invite(others, from: nodes[0]) }
-      try await rollout.waitForPeerConnections()
+      members = try await self.members(nodes)
     }
+    let others = members.filter { member in !nodes.contains { NodeID($0.id) == member.id } }
+    if finish {
+      try await rollout.checkAreReady(others)
+    } else {
+      try await rollout.begin(token: token)
+      guard others.isEmpty else { return try invite(others, from: nodes[0], in: members) }
+    }
+    try await rollout.waitForPeerConnections()
     try await rollout.finish(with: last)
     try say([
       "connections are encrypted",
@@ -51,30 +61,30 @@ struct ClusterSecure: AsyncParsableCommand {
     ])
   }
 
-  /// Members that are on other machines.
-  private func strangers(_ nodes: [LocalNode]) async throws -> [MembershipAnswer.Member] {
+  private func members(_ nodes: [LocalNode]) async throws -> [MembershipAnswer.Member] {
     let client: KeyValueClient
     if let own = nodes.lazy.compactMap(\.client).first, connection.endpoints == nil {
-      let places = try connection.access.resolve("\(own)")
       Dialing.encrypt(asNodeIn: nodes[0].data)
+      let places = try connection.access.resolve("\(own)")
       client = KeyValueClient(
         ClientConfiguration(toward: places, deadline: connection.timeout.duration))
     } else {
       client = try connection.client()
     }
-    let members = try await client.members().members
-    return members.filter { member in !nodes.contains { NodeID($0.id) == member.id } }
+    return try await client.members().members
   }
 
-  private func invite(_ others: [MembershipAnswer.Member], from node: LocalNode) throws {
+  private func invite(
+    _ others: [MembershipAnswer.Member], from node: LocalNode, in members: [MembershipAnswer.Member]
+  ) throws {
     guard token == nil else {
       return try say(["this machine is ready; once all are: kvctl cluster secure --finish on each"])
     }
-    guard let place = node.client else {
-      throw CommandFailure("node \(node.id) has no \(NodeFile.name) beside its data")
+    guard let place = members.first(where: { $0.id == NodeID(node.id) })?.clientAddress else {
+      throw CommandFailure("node \(node.id) is not a member of its cluster")
     }
     let tokens = try others.map {
-      try node.folder.makeToken(for: $0.id.number, at: "\(place)", Date())
+      try node.folder.makeToken(for: $0.id.number, at: place, Date())
     }
     try say(
       ["this machine is ready. Within an hour, on the other machines, one of these each:", ""]

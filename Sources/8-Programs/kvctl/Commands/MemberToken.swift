@@ -9,13 +9,12 @@ struct MemberToken: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "token", abstract: "Create a join token for a new member of a TLS cluster.",
     discussion: """
-      Run this on a member's machine, as a user who can read its data directory. Prints a kvnode \
-      join command for the new machine; with the Debian package, pass its token to kvctl setup \
-      --join. A token can be used once and expires after one hour.
+      Run this as root on a member's machine. Prints the command for the new machine. A token can \
+      be used once and expires after one hour. To replace a dead machine, name its ID with --node.
 
       Examples:
-        kvctl member token --data /var/lib/quoin
-        kvctl member token --data /var/lib/quoin --node 2
+        kvctl member token
+        kvctl member token --node 2
       """)
 
   @OptionGroup var place: ClusterDirectory
@@ -24,23 +23,21 @@ struct MemberToken: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let own = try LocalNode.withAuthority(in: place.data)
+    let own = try LocalNode.withAuthority(in: place.ofMember)
     try Dialing.encrypt(asNodeWillIn: own.data)
+    guard Dialing.isEncrypted else {
+      throw CommandFailure("a token needs TLS on the client port: run kvctl cluster secure")
+    }
     let client =
-      try own.client.map {
-        KeyValueClient(ClientConfiguration(toward: [$0], deadline: connection.timeout.duration))
-      } ?? connection.client()
+      try own.client == nil
+      ? connection.client() : own.administrator(within: connection.timeout.duration)
     let members = try await client.members().members
-    guard let place = own.client ?? members[own.id].flatMap({ Endpoint($0.clientAddress) }) else {
-      throw CommandFailure("node \(own.id) is no member of its cluster (any more)")
+    guard let place = members.first(where: { $0.id == NodeID(own.id) })?.clientAddress else {
+      throw CommandFailure("node \(own.id) is not a member of its cluster")
     }
     let taken = try members.map(\.id.number) + own.folder.expected(at: Date())
     let number = node?.number ?? (taken.max() ?? 0) + 1
-    let token = try own.folder.makeToken(for: number, at: "\(place)", Date())
-    try Printer.print("kvnode join \(token.text)")
+    let token = try own.folder.makeToken(for: number, at: place, Date())
+    try Printer.print((own.isInstalled ? "kvctl setup --join " : "kvnode join ") + token.text)
   }
-}
-
-extension [MembershipAnswer.Member] {
-  fileprivate subscript(id: UInt64) -> MembershipAnswer.Member? { first { $0.id == NodeID(id) } }
 }

@@ -4,39 +4,55 @@ internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import FoundationEssentials
 internal import KeyValueClient
+internal import KeyValueStore
 internal import NetworkTypes
-internal import NodeConfig
+internal import RaftTypes
 
 /// From an installed package to a node that serves.
 struct SetupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "setup", abstract: "Set up this machine to create or join a cluster.",
+    commandName: "setup", abstract: "Set up this machine to create, join or restore a cluster.",
     discussion: """
-      Run this as root, once on each machine. It writes the node's ID, data directory and \
-      addresses to the configuration file and starts the service. The first machine prints the \
-      commands for the others. A new cluster has TLS and authentication enabled. If the node \
-      already has data, nothing is changed.
+      Run this as root on each machine. It writes the configuration file and starts the service. \
+      The first machine prints the commands for the others, which inherit its VIP, history and \
+      backup settings. A new cluster has TLS and authentication enabled. If the node does not \
+      start, the setup is undone. The command is safe to repeat.
 
       Examples:
-        kvctl setup --host 10.0.0.1 --vip 10.0.0.100
-        kvctl setup --host 10.0.0.2 --vip 10.0.0.100 --join TOKEN
+        kvctl setup --host 10.0.0.1 --vip 10.0.0.100 --backup /var/backups/quoin
+        kvctl setup --join TOKEN
+        kvctl setup --host 10.0.0.1 --restore /mnt/backups --ca quoin-ca.pem
       """)
 
-  @Option(help: ArgumentHelp("Address at which others reach this machine.", valueName: "address"))
-  var host: String
+  @Option(
+    help: ArgumentHelp(
+      "Address at which others reach this machine. With --join, the default is the local address "
+        + "of the route to the cluster.", valueName: "address"))
+  var host: String?
   @Option(
     help: ArgumentHelp(
       "Join token or, for a cluster without TLS, a member's address. Omit to create a cluster.",
-      valueName: "address"))
+      valueName: "token"))
   var join: String?
+  @Flag(help: "With --join: stay a learner (non-voting replica).")
+  var learner = false
   @Option(
     help: ArgumentHelp(
-      """
-      Virtual IP (VIP) that follows the leader: an unused address in this subnet, the same on \
-      every machine.
-      """,
+      "Virtual IP (VIP) that follows the leader: an unused address in this subnet, or none.",
       valueName: "address"))
   var vip: String?
+  @Option(help: ArgumentHelp("Make continuous backups in this directory.", valueName: "dir"))
+  var backup: String?
+  @Option(
+    help: ArgumentHelp(
+      "Create the cluster from a backup directory or a snapshot file.", valueName: "path"))
+  var restore: String?
+  @Option(
+    help: ArgumentHelp("With --restore: the time to restore. Default: latest.", valueName: "time"),
+    transform: PointInTime.option)
+  var at: PointInTime?
+  @Option(help: ArgumentHelp("Use the CA from kvctl ca export, not a new one.", valueName: "file"))
+  var ca: String?
   @Flag(help: "Create the cluster without TLS or authentication.")
   var plain = false
   @Option(help: ArgumentHelp("Port for client connections.", valueName: "port"))
@@ -44,63 +60,115 @@ struct SetupCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Port for peer connections.", valueName: "port"))
   var peerPort: UInt16 = 7380
   @Option(help: ArgumentHelp("Node configuration file.", valueName: "file"))
-  var config = "/etc/quoin/node.yaml"
+  var config = InstalledNode.configuration
   @Option(help: ArgumentHelp("Parent directory of the node's data directory.", valueName: "dir"))
   var data = "/var/lib/quoin"
 
   func validate() throws {
-    guard clientPort > 0, peerPort > 0, clientPort != peerPort else {
-      throw ValidationError("--client-port and --peer-port must be two ports from 1 on.")
-    }
-    guard Endpoint("\(client)") != nil, Endpoint(host) == nil else {
-      throw ValidationError("--host is an address or a name, without a port.")
-    }
-    guard !plain || join == nil else {
-      throw ValidationError("--plain is for a new cluster: one that is joined encrypts or not.")
-    }
+    let isHost = host.map { Endpoint(host: $0, port: 1).isUsable && Endpoint($0) == nil }
+    let rules: [(Bool, String)] = [
+      (
+        clientPort > 0 && peerPort > 0 && clientPort != peerPort,
+        "--client-port and --peer-port must be two ports from 1 on."
+      ),
+      (isHost != false, "--host is an address or a name, without a port."),
+      (host != nil || join != nil, "A new cluster needs --host, this machine's address."),
+      (
+        join == nil || !plain && restore == nil && ca == nil,
+        "--plain, --restore and --ca are for a new cluster, not for --join."
+      ),
+      (!learner || join != nil, "--learner goes with --join."),
+      (at == nil || restore != nil, "--at goes with --restore."),
+      (!plain || ca == nil, "--plain and --ca exclude each other."),
+    ]
+    if let broken = rules.first(where: { !$0.0 }) { throw ValidationError(broken.1) }
   }
 
   func run() async throws {
-    let setup = try MachineSetup(
-      configuration: config, data: data, client: client,
-      peer: HostPort(host: host, port: peerPort), vip: vip)
-    guard let join else { return try await create(setup) }
-    if let token = JoinToken(join) {
-      let file = try await setup.prepareJoin(with: token)
-      try Dialing.encrypt(asNodeWillIn: "\(setup.directory)/n\(file.id)")
-      return try await admit(file, setup, ConnectionOptions.parse(["--endpoints", token.place]))
+    guard let join else { return try await create(on: host ?? "") }
+    let token = JoinToken(join)
+    guard token != nil || !join.contains("/") || Endpoint(join) != nil else {
+      throw CommandFailure("the join token is incomplete: paste the whole line", status: .usage)
     }
-    let member = Endpoint(join) ?? Endpoint(host: join, port: 7379)
-    let connection = try ConnectionOptions.parse(["--endpoints", "\(member)"])
-    try await admit(setup.prepareJoin(through: connection.client()), setup, connection)
+    let member = Endpoint(token?.place ?? join) ?? Endpoint(host: join, port: 7379)
+    let own = if let host { host } else { try await OwnAddress.toward(member) }
+    let setup = try await setup(on: own)
+    let aim: MemberAim = learner ? .learner : .voter
+    Interruption.watch()
+    let joined =
+      if let token {
+        try await setup.join(with: token, as: aim)
+      } else {
+        try await setup.join(
+          through: { try ConnectionOptions.parse(["--endpoints", "\(member)"]).client() }, as: aim)
+      }
+    try Printer.print(MemberArrival.sentence(joined.node, reached: joined.standing))
+    for node in joined.unreachable.map(\.number) {
+      Terminal.complain("node \(node) does not respond; if it is gone: kvctl member remove \(node)")
+    }
   }
 
-  private func create(_ setup: MachineSetup) async throws {
-    let directory = setup.directory
-    try setup.createCluster(isSecure: !plain)
-    try await setup.startService(monitor: TerminalMonitor())
-    let folder = CertificateFolder(in: "\(directory)/n1")
+  private func setup(on host: String) async throws -> MachineSetup {
+    var options = MachineSetup.Options()
+    (options.configuration, options.data, options.vip, options.backups) = (
+      config, data, vip, backup
+    )
+    return try await MachineSetup(
+      client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),
+      options, monitor: TerminalMonitor())
+  }
+
+  private func create(on host: String) async throws {
+    let setup = try await setup(on: host)
+    if let existing = setup.existing {
+      guard restore == nil else {
+        throw CommandFailure(
+          "\(existing.data) has data: stop the service and move it away before you restore; "
+            + "nothing was changed")
+      }
+      try await setup.start(existing.id)
+      return try Printer.print(
+        "this machine is already node \(existing.id); to add machines: kvctl member token")
+    }
+    let client = Endpoint(host: host, port: clientPort)
+    let authority = try plain ? nil : ca.map(Self.authority) ?? .made()
+    var restoration: Restoration?
+    if let restore {
+      restoration = try await Restoration(
+        from: restore, at: at?.time, peer: Endpoint(host: host, port: peerPort), client: client,
+        monitor: TerminalMonitor())
+    }
+    try await setup.createCluster(with: authority, from: restoration)
+    let folder = CertificateFolder(in: "\(setup.directory)/n1")
     let entries =
       try plain
       ? ["\(client)"] : [2, 3].map { try folder.makeToken(for: $0, at: "\(client)", Date()).text }
-    let command = "  kvctl setup --host ADDRESS" + (vip.map { " --vip \($0)" } ?? "")
-    try say(["this machine is node 1 of a new cluster"] + RootPassword(in: directory).hint)
-    try say(["on the next machines:"] + entries.map { "\(command) --join \($0)" })
-    guard !plain else { return }
-    try say(["each works once, within an hour; kvctl member token --data \(directory) makes more"])
-  }
-
-  private func admit(
-    _ file: NodeFile, _ setup: MachineSetup, _ connection: ConnectionOptions
-  ) async throws {
-    try await setup.startService(monitor: TerminalMonitor())
-    try await setup.waitForResponse()
-    try await Admission.admit(file, connection)
-  }
-
-  private var client: HostPort { HostPort(host: host, port: clientPort) }
-
-  private func say(_ lines: [String]) throws {
+    var lines =
+      restoration.map { summary(of: $0.state, folder) }
+      ?? ["this machine is node 1 of a new cluster"] + RootPassword(in: setup.directory).hint
+    lines += ["on the next machines:"] + entries.map { "  kvctl setup --join \($0)" }
+    if !plain { lines.append("each works once, within an hour; kvctl member token makes more") }
     try Printer.print(lines)
+  }
+
+  private static func authority(in file: String) throws -> Authority {
+    let text = try Dialing.text(file)
+    do { return try Authority(certificate: text, key: text) } catch {
+      throw CommandFailure(
+        "--ca \(file) is not a file from kvctl ca export (\(error)); nothing was changed",
+        status: .usage)
+    }
+  }
+
+  private func summary(of state: Store, _ folder: CertificateFolder) -> [String] {
+    var lines = [
+      "this machine is node 1 of the restored cluster: "
+        + "\(Figures.counted(state.statistics.keys, "key")), as of \(state.appliedTime.utc)",
+      state.asksWhoCalls
+        ? "users and passwords are as they were; kvctl user passwd root sets a new one"
+        : "authentication is disabled, as it was; see kvctl auth enable",
+    ]
+    if !plain, ca == nil { lines.append("clients need the new CA, \(folder.authorityFile)") }
+    return lines + [""]
   }
 }

@@ -31,8 +31,29 @@ struct AccessOptions: ParsableArguments {
         """, valueName: "name[:password]"))
   var user: String?
 
+  @Option(
+    help: ArgumentHelp(
+      "Saved cluster to use. Default: $QUOIN_CONTEXT, then that of the last kvctl login URL.",
+      valueName: "name"))
+  var context: String?
+
+  /// The context that applies. Endpoints that are given override all but one that is named, too.
+  func savedContext(beside endpoints: String?) throws(CommandFailure) -> ClusterContext? {
+    if let context { return try ClusterContext(named: context) }
+    guard (endpoints ?? Environment.current["QUOIN_ENDPOINTS"]) == nil,
+      let name = Environment.current["QUOIN_CONTEXT"] ?? ClusterContext.current
+    else { return nil }
+    return try ClusterContext(named: name)
+  }
+
   /// Where to ask; from now on this process encrypts as they need it.
   func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
+    try places(endpoints, in: savedContext(beside: endpoints))
+  }
+
+  func places(
+    _ endpoints: String?, in saved: ClusterContext?
+  ) throws(CommandFailure) -> [Endpoint] {
     // A command that creates or joins a cluster has chosen that cluster's CA by now.
     let hasFlag = (authorityFile ?? certificateFile ?? keyFile) != nil
     if !Dialing.isEncrypted || hasFlag {
@@ -40,11 +61,16 @@ struct AccessOptions: ParsableArguments {
       let certificate = certificateFile ?? environment["QUOIN_CERT"]
       // Scripts pass --cacert to keep kvctl from taking a watch's QUOIN_KEY for a file.
       let inheritsKey = !hasFlag || certificate != nil
-      try Dialing.encrypt(
-        authority: authorityFile ?? environment["QUOIN_CACERT"], certificate: certificate,
-        key: keyFile ?? (inheritsKey ? environment.keyFile : nil))
+      let key = keyFile ?? (inheritsKey ? environment.keyFile : nil)
+      if let saved, authorityFile == nil {
+        try saved.activate(certificate: certificate, key: key)
+      } else {
+        try Dialing.encrypt(
+          authority: authorityFile ?? environment["QUOIN_CACERT"], certificate: certificate,
+          key: key)
+      }
     }
-    return try ConnectionOptions.places(endpoints)
+    return try ConnectionOptions.places(endpoints ?? saved?.urls.joined(separator: ","))
   }
 
   /// The same; and this process asks as that user, or as the one who is usual there.

@@ -5,6 +5,7 @@ internal import ClusterAdmin
 internal import Determinism
 internal import KeyValueClient
 internal import NetworkTypes
+internal import Synchronization
 
 /// Where the cluster is and how long to try: common to every command that talks to it.
 struct ConnectionOptions: ParsableArguments {
@@ -12,8 +13,8 @@ struct ConnectionOptions: ParsableArguments {
     help: ArgumentHelp(
       "Comma-separated client endpoints, in order of preference.",
       discussion: """
-        Default: $QUOIN_ENDPOINTS; then the local cluster, if one is running (127.0.0.100:7379, \
-        127.0.0.1:7381 to 7383); then this machine's node on port 7379.
+        Default: $QUOIN_ENDPOINTS; then the current context; then the local cluster, if one is \
+        running (127.0.0.100:7379, 127.0.0.1:7381 to 7383); then this machine's node on port 7379.
         """, valueName: "host:port,…"))
   var endpoints: String?
 
@@ -31,18 +32,22 @@ struct ConnectionOptions: ParsableArguments {
     let named = try named(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
     let found = named ?? Self.usual(sockets)
     Dialing.encrypt(asNodesAt: found, sockets)
+    if named == nil, !Dialing.isEncrypted, InstalledNode.isOutOfReach {
+      Departure.hint.withLock { $0 = "on a member, run kvctl as root, or use kvctl login URL" }
+    }
     if found.contains(where: \.isSecure), !Dialing.isEncrypted {
       Dialing.encrypt(ClientCertificates(ClientEncryption()))
     }
     return Dialing.secured(found)
   }
 
-  private static func named(_ text: String?) throws(CommandFailure) -> [Endpoint]? {
+  static func named(_ text: String?) throws(CommandFailure) -> [Endpoint]? {
     guard let text, !text.isEmpty else { return nil }
     var found: [Endpoint] = []
     for part in text.split(separator: ",") {
       let trimmed = part.drop { $0 == " " }
-      guard let endpoint = Endpoint(trimmed) else {
+      let host = trimmed.hasSuffix("/") ? trimmed.dropLast() : trimmed
+      guard let endpoint = Endpoint(trimmed) ?? Endpoint(host + ":7379") else {
         throw CommandFailure("'\(trimmed)' is no endpoint: write host:port", status: .usage)
       }
       found.append(endpoint)

@@ -1,19 +1,32 @@
 internal import ArgumentParser
+internal import Certificates
 internal import ClientProtocol
 internal import Glibc
 internal import KeyValueClient
+internal import Synchronization
 
 /// How kvctl ends: the exit status, and one line on standard error that says what to do.
 enum Departure {
   private typealias Status = CommandFailure.Status
 
+  /// Advice for the case that the node turns out to need TLS.
+  static let hint = Mutex<String?>(nil)
+
+  private static func complain(_ message: String) {
+    let hint = message.contains("speaks TLS") ? hint.withLock(\.self) : nil
+    Terminal.complain(hint.map { "this node requires TLS: \($0)" } ?? message)
+  }
+
   static func leave(_ error: any Error) -> Never {
     switch error {
     case let failure as CommandFailure:
-      Terminal.complain(failure.message)
+      complain(failure.message)
       exit(failure.status.rawValue)
+    case let fault as CertificateFault:
+      Terminal.complain(fault.description)
+      exit(Status.failed.rawValue)
     case let error as ClientError:
-      Terminal.complain("\(error.code.rawValue): \(error.message)")
+      complain("\(error.code.rawValue): \(error.message)")
       exit(Status(error).rawValue)
     case let failure as ExchangeFailure:
       Terminal.complain("\(words(failure)); check that the cluster runs (kvctl status)")

@@ -88,9 +88,10 @@ struct SnapshotRestore: ParsableCommand {
     try printer.line("revisions  go on after \(restoration.state.revision.number)")
     try printer.flush()
     guard restoration.state.asksWhoCalls else { return }
+    let parent = node == nil ? data : try Paths.absolute(data + "/..")
     Terminal.complain(
-      "users must sign in as before, but connections are plain: once it runs, encrypt it with "
-        + "kvctl cluster secure --data \(data) --user root")
+      "authentication is enabled as before, but TLS is not: once the cluster runs, enable it with "
+        + "kvctl cluster secure --data \(parent)")
   }
 
   private func command(for other: UInt64, _ id: RestoreID, _ list: MemberList) -> String {

@@ -1,0 +1,68 @@
+internal import Crypto
+package import FoundationEssentials
+internal import SwiftASN1
+internal import X509
+
+/// The certificate of a CA.
+package struct TrustedAuthority: Equatable, Sendable {
+  let certificate: Certificate
+
+  package init(_ authority: Authority) { certificate = authority.certificate }
+
+  init(_ certificate: Certificate) { self.certificate = certificate }
+
+  /// Nil if the bytes are no certificate of a CA.
+  package init?(der: [UInt8]) {
+    guard let certificate = try? Certificate(derEncoded: der),
+      case .isCertificateAuthority? = try? certificate.extensions.basicConstraints
+    else { return nil }
+    self.certificate = certificate
+  }
+
+  package var end: Date { certificate.notValidAfter }
+
+  package var text: String {
+    get throws(CertificateFault) { try KeyedCertificate.text([certificate]) }
+  }
+
+  /// SHA-256, in hexadecimal.
+  package var fingerprint: String {
+    get throws(CertificateFault) {
+      try certificate.fingerprint.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    }
+  }
+
+  /// The certificates in a PEM file, in DER: BoringSSL knows more algorithms than `Certificate`.
+  static func anchors(in file: String) throws(CertificateFault) -> [[UInt8]] {
+    guard let text = try SecretFile.read(file, isSecret: false) else {
+      throw CertificateFault("there is no \(file)")
+    }
+    let documents = ((try? PEMDocument.parseMultiple(pemString: text)) ?? [])
+      .filter { $0.discriminator == "CERTIFICATE" }
+    guard !documents.isEmpty else { throw CertificateFault("\(file) holds no certificate") }
+    return documents.map(\.derBytes)
+  }
+
+  /// BoringSSL accepts only self-issued trust anchors, and does not check their signatures. So an
+  /// intermediate CA whose issuer is not among them is restated as its own issuer.
+  static func selfIssued(_ anchors: [[UInt8]]) throws -> [[UInt8]] {
+    let parsed = anchors.map { try? Certificate(derEncoded: $0) }
+    return try zip(anchors, parsed).map { der, ca in
+      guard let ca, !parsed.contains(where: { $0?.subject == ca.issuer }) else { return der }
+      let kept = ca.extensions.filter { $0.oid != .X509ExtensionID.authorityKeyIdentifier }
+      return try Certificate(
+        version: ca.version, serialNumber: ca.serialNumber, publicKey: ca.publicKey,
+        notValidBefore: ca.notValidBefore, notValidAfter: ca.notValidAfter, issuer: ca.subject,
+        subject: ca.subject, extensions: Certificate.Extensions(kept),
+        issuerPrivateKey: .init(P256.Signing.PrivateKey())
+      ).derBytes
+    }
+  }
+}
+
+extension CertificateFolder {
+  /// One CA, or two during a rotation.
+  package func trustedAuthorities() throws(CertificateFault) -> [TrustedAuthority] {
+    try trusted().map(TrustedAuthority.init)
+  }
+}

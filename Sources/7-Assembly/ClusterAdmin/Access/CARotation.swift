@@ -1,0 +1,161 @@
+package import AdminSupport
+package import Certificates
+internal import ClientProtocol
+internal import ClusterBootstrap
+internal import FoundationEssentials
+internal import Glibc
+internal import KeyValueClient
+package import RaftTypes
+
+/// Replaces the cluster's CA, from a member's machine. Every step may be repeated.
+///
+/// A planned rotation goes through all members three times: they trust the new CA, they sign with
+/// it, and they stop trusting the old one. Each pass ends before the next begins, so any two nodes
+/// can always connect.
+package struct CARotation {
+  private let directory: String
+  private let own: LocalNode
+  private let monitor: any ProgressMonitor
+  private static let timeout: Duration = .seconds(10)
+
+  /// - Parameter directory: holds the data of this machine's nodes.
+  package init(in directory: String, monitor: any ProgressMonitor) throws(CommandFailure) {
+    self.directory = try Paths.absolute(directory)
+    own = try LocalNode.withAuthority(in: directory)
+    self.monitor = monitor
+  }
+
+  package var folder: CertificateFolder { own.folder }
+
+  /// The CA that this machine's node signs with.
+  package func current() throws -> Authority {
+    guard let authority = try folder.authority() else {
+      throw CommandFailure("\(folder.path) does not have the CA's key: use another member")
+    }
+    return authority
+  }
+
+  // MARK: Planned
+
+  /// Makes every member trust a new CA beside the current one.
+  package func begin() async throws -> TrustedAuthority {
+    let pending = try folder.rotation()
+    guard pending?.isCompromised != true else {
+      throw CommandFailure("a compromised CA is being replaced: run kvctl ca rotate --finish")
+    }
+    let next = try pending?.next ?? .made()
+    try folder.record(.init(next: next, isCompromised: false))
+    try await update(members(), trusting: both(next))
+    return TrustedAuthority(next)
+  }
+
+  /// Makes every member use only the CA that `begin` has made.
+  package func finish(_ next: Authority) async throws {
+    // This node goes last: until all have switched, it can sign with a CA that all trust.
+    let members = try await members().sorted { $0.id.number != own.id && $1.id.number == own.id }
+    if try TrustedAuthority(current()) != TrustedAuthority(next) {
+      // Members that have joined since have only the old CA.
+      try await update(members, trusting: both(next))
+      try await update(members, trusting: both(next).reversed(), signingWith: next)
+    }
+    try await update(members, trusting: [TrustedAuthority(next)])
+    try folder.record(nil)
+  }
+
+  private func both(_ next: Authority) throws -> [TrustedAuthority] {
+    let (old, new) = (try TrustedAuthority(current()), TrustedAuthority(next))
+    return try old == new ? folder.trustedAuthorities() : [old, new]
+  }
+
+  private func members() async throws -> [MembershipAnswer.Member] {
+    try await own.administrator(within: Self.timeout).members().members
+  }
+
+  private func update(
+    _ members: [MembershipAnswer.Member], trusting trusted: [TrustedAuthority],
+    signingWith next: Authority? = nil
+  ) async throws {
+    Dialing.encrypt(try ClientCertificates(of: folder, at: Date()))
+    let step = try AuthorityUpdate(trusting: trusted, signingWith: next, by: current())
+    for member in members {
+      guard let endpoint = Endpoint(member.clientAddress) else { continue }
+      do throws(ClientError) {
+        try await Dialing.client(endpoint, within: Self.timeout)
+          .updateCA(step.text, signature: step.signature)
+      } catch {
+        let cause = error.code == .notFound ? "it runs an older version" : error.message
+        throw CommandFailure(
+          "cannot update the CA of node \(member.id.number): \(cause). Every member must take "
+            + "part: start, upgrade or remove it, and repeat the command",
+          status: CommandFailure.Status(error))
+      }
+    }
+  }
+
+  // MARK: Compromised
+
+  /// Replaces the CA of this machine's nodes with a new one. Nothing is sent to any member.
+  /// - Returns: a token for each other member, with which it fetches the new CA.
+  package func beginCompromised() async throws -> [(node: NodeID, token: JoinToken)] {
+    let members = try await members()
+    let local = try LocalNode.all(in: directory).map(\.id)
+    guard let place = members.first(where: { $0.id.number == own.id })?.clientAddress else {
+      throw CommandFailure("node \(own.id) is not a member of its cluster")
+    }
+    let pending = try folder.rotation()
+    let next = try (pending?.isCompromised == true ? pending?.next : nil) ?? .made()
+    try folder.record(.init(next: next, isCompromised: true))
+    try await install(next)
+    return try members.filter { !local.contains($0.id.number) }.map {
+      ($0.id, try folder.makeToken(for: $0.id.number, at: place, Date()))
+    }
+  }
+
+  /// The same on a further machine. The token names the new CA, so the old one verifies nothing.
+  package func follow(_ token: JoinToken) async throws {
+    let isRepeated = try current().fingerprint == token.fingerprint
+    try await install(isRepeated ? current() : Enrollment.redeem(token).authority)
+  }
+
+  /// The nodes are restarted, because their open connections may be an attacker's.
+  private func install(_ authority: Authority) async throws {
+    let nodes = try LocalNode.all(in: directory)
+    let isManaged = own.isInstalled && ServiceManager.isPresent
+    if isManaged { try await ServiceManager.stop() }
+    for node in nodes {
+      guard let process = try NodeProcess.running(on: node.data) else { continue }
+      try process.signal(SIGTERM)
+      let end = ContinuousClock.now + ClusterShutdown.timeout
+      while !process.hasEnded {
+        if .now > end { try process.signal(SIGKILL) }
+        try await Task.sleep(for: .milliseconds(50))
+      }
+    }
+    for node in nodes { try node.folder.replace(with: authority) }
+    guard !isManaged else { return try await ServiceManager.start(restarting: false) }
+    monitor.warn("the nodes in \(directory) were stopped: start them again")
+  }
+
+  /// Gives root a new password and invalidates every login token.
+  /// - Returns: the file with the password; nil if the cluster has no user root.
+  package func finishCompromised() async throws -> String? {
+    let cluster = try own.administrator(within: Self.timeout)
+    let users = try await cluster.users()
+    var file: String?
+    if users.contains(where: { $0.name == "root" }) {
+      let (password, stored) = (RootPassword.generate(), RootPassword(in: directory))
+      try await cluster.setPassword(password, ofUser: "root")
+      try stored.replace(with: password)
+      file = stored.file
+    }
+    // A change of a user's roles invalidates that user's tokens.
+    let role = "ca-rotation-\(UInt32.random(in: .min ... .max))"
+    try await cluster.addRole(role)
+    for user in users where user.hasPassword {
+      try await cluster.grantRole(role, toUser: user.name)
+    }
+    try await cluster.removeRole(role)
+    try folder.record(nil)
+    return file
+  }
+}

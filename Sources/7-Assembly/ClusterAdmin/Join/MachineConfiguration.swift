@@ -1,0 +1,109 @@
+internal import AdminSupport
+internal import ClusterBootstrap
+internal import Glibc
+internal import LinuxNetwork
+internal import NetworkTypes
+internal import NodeConfig
+internal import SystemPackage
+
+/// The node.yaml of a machine that is being set up. Settings and comments that it has are kept.
+struct MachineConfiguration {
+  typealias Values = [(key: ConfigurationKey, value: String)]
+
+  let path: String
+  /// As it was found; nil if there was none.
+  let original: ConfigurationFile?
+  private let base: ConfigurationFile
+
+  private static let template = """
+    # This node's settings: see /usr/share/doc/quoin/reference/CONFIGURATION.md.
+    # After a change, run: systemctl restart quoin-kvnode
+    node:
+      id: 1
+      data: /var/lib/quoin/n1
+    listen:
+      client: "127.0.0.1:7379"
+      peer: "127.0.0.1:7380"
+    profile: lan
+    history:
+      keep: 24h, 1000000
+
+    """
+
+  init(at path: String) throws(CommandFailure) {
+    self.path = path
+    original = access(path, F_OK) == 0 ? try LocalCluster.configuration(at: path) : nil
+    do { base = try original ?? ConfigurationFile(text: Self.template, path: path) } catch {
+      throw CommandFailure("\(error)")
+    }
+  }
+
+  func revised(with values: Values) throws(CommandFailure) -> ConfigurationFile {
+    guard let file = base.merging(values) else {
+      let key = values.first { base.merging([$0]) == nil } ?? values[0]
+      throw CommandFailure(
+        "cannot set \(key.key.rawValue) to \(key.value) in \(path): edit it yourself; nothing was "
+          + "changed", status: .usage)
+    }
+    return file
+  }
+
+  func write(_ file: ConfigurationFile) throws(CommandFailure) {
+    mkdir(FilePath(path).removingLastComponent().string, 0o755)
+    try ClusterCreation.write(file.text, to: path)
+    // The node's user must be able to read it, whatever the umask.
+    if original == nil { chmod(path, 0o644) }
+  }
+
+  /// Puts back what was found.
+  func restore() {
+    if let original { try? write(original) } else { unlink(path) }
+  }
+
+  /// The settings for a VIP on the interface that is in its subnet; none for "none".
+  /// - Parameter text: addresses with commas between them, each with a prefix length or without.
+  static func virtualAddress(_ text: String, beside host: String) throws(CommandFailure) -> Values {
+    guard text != "none" else { return [] }
+    let addresses = text.split(separator: ",").map { word in
+      IPAddress(String(word.prefix { $0 != "/" }.filter { $0 != " " }))
+    }
+    guard let first = addresses.first ?? nil, !addresses.contains(nil),
+      !addresses.contains(IPAddress(host))
+    else {
+      throw CommandFailure(
+        "--vip \(text) must be an unused IP address, without a port; nothing was changed",
+        status: .usage)
+    }
+    guard let interface = HostInterface.reaching(first) else {
+      throw CommandFailure(
+        "the VIP \(first) is in none of this machine's subnets: correct it, or pass --vip none; "
+          + "nothing was changed", status: .usage)
+    }
+    let list = addresses.compactMap { $0?.description }.joined(separator: ",")
+    return [(.vipMode, "interface"), (.vipAddress, list), (.vipInterface, interface)]
+  }
+
+  /// What this machine takes over from a member. Its own `vip` and `backup` sections take
+  /// precedence.
+  /// - Parameter needsVIP: false for a machine that has been given one, or that never leads.
+  func inherited(
+    from shared: [String: String], beside host: String, needsVIP: Bool
+  ) throws(CommandFailure) -> Values {
+    var skipped = ["vip", "backup"].filter(base.hasSection)
+    let address = shared[ConfigurationKey.vipAddress.rawValue]
+    let mode = shared[ConfigurationKey.vipMode.rawValue]
+    if !needsVIP || address == nil { skipped.append("vip") }
+    var values: Values = ConfigurationKey.inherited.compactMap { key in
+      skipped.contains(key.section) ? nil : shared[key.rawValue].map { (key, $0) }
+    }
+    guard !skipped.contains("vip"), let address else { return values }
+    guard mode != "command" else {
+      throw CommandFailure(
+        "the cluster moves its VIP with a program, which each host chooses: write the vip section "
+          + "to \(path), or pass --vip none, and repeat the command", status: .usage)
+    }
+    guard mode == "interface" else { return values }
+    values.removeAll { [.vipMode, .vipAddress].contains($0.key) }
+    return try Self.virtualAddress(address, beside: host) + values
+  }
+}

@@ -1,0 +1,149 @@
+internal import AdminSupport
+package import Certificates
+package import ClientProtocol
+internal import ClusterBootstrap
+internal import FoundationEssentials
+package import KeyValueClient
+internal import NetworkTypes
+internal import NodeConfig
+package import RaftTypes
+
+extension MachineSetup {
+  /// What a join has made of this machine.
+  package struct Joined {
+    package let node: NodeID
+    package let standing: Standing
+    /// Members that do not respond.
+    package let unreachable: [NodeID]
+  }
+
+  /// Joins a cluster with TLS. The token is needed only once: its certificates stay when a later
+  /// step fails.
+  package func join(with token: JoinToken, as aim: MemberAim) async throws -> Joined {
+    guard let issuer = Endpoint(token.place) else {
+      throw CommandFailure("the token names no address: paste it whole", status: .usage)
+    }
+    if let existing {
+      guard try existing.folder.authority()?.fingerprint == token.fingerprint else {
+        throw CommandFailure(
+          "\(existing.data) has the data of a cluster with another CA: stop the service and move "
+            + "it away; the token was not used")
+      }
+      try Dialing.encrypt(asNodeWillIn: existing.data)
+      return try await join(existing.id, through: Dialing.client(issuer, within: timeout), as: aim)
+    }
+    try Self.prepare(directory)
+    let enrollment = try await Enrollment.redeem(token, orReuse: directory)
+    try store(enrollment, as: enrollment.node)
+    let cluster = Dialing.client(issuer, within: timeout)
+    let id = try await ownID(in: cluster.members()) ?? enrollment.node
+    if id != enrollment.node { try store(enrollment, as: id) }
+    return try await join(id, through: cluster, as: aim)
+  }
+
+  /// Joins a cluster without TLS, or configures a node again that has its data and certificates.
+  package func join(
+    through member: () throws -> KeyValueClient, as aim: MemberAim
+  ) async throws -> Joined {
+    if let existing { try Dialing.encrypt(asNodeWillIn: existing.data) }
+    let cluster = try member()
+    let membership = try await cluster.members()
+    let next = (membership.members.map(\.id.number).max() ?? 0) + 1
+    return try await join(existing?.id ?? ownID(in: membership) ?? next, through: cluster, as: aim)
+  }
+
+  private var timeout: Duration { .seconds(10) }
+
+  /// A member with this machine's address is this machine, or the one that it replaces.
+  private func ownID(in membership: MembershipAnswer) -> UInt64? {
+    membership.members.first { $0.peerAddress == "\(peer)" }?.id.number
+  }
+
+  private func store(_ enrollment: Enrollment, as id: UInt64) throws {
+    let path = "\(directory)/n\(id)"
+    try enrollment.write(for: file(id), in: path)
+    Dialing.encrypt(try ClientCertificates(of: CertificateFolder(in: path), at: .now))
+    // They hold certificates of earlier attempts and no data: `checkMachine` has made sure.
+    for other in try LocalCluster.dataDirectories(directory) where other != path {
+      try DirectoryRemoval.removeNode(other)
+    }
+  }
+
+  private func join(
+    _ id: UInt64, through cluster: KeyValueClient, as aim: MemberAim
+  ) async throws -> Joined {
+    let node = NodeID(id)
+    let status = try await statusWithLeader(of: cluster)
+    let member = try await cluster.members()[node]
+    if let existing, existing.cluster != status.cluster || member == nil {
+      let owner =
+        existing.cluster == status.cluster
+        ? "a member that was removed"
+        : existing.cluster.number == status.cluster.number ? "another epoch" : "another cluster"
+      throw CommandFailure(
+        "\(existing.data) has the data of \(owner): stop the service, delete that directory, and "
+          + "repeat the command; nothing was changed")
+    }
+    let hasMoved = member.map { $0.peerAddress != "\(peer)" || $0.clientAddress != "\(client)" }
+    if let member, hasMoved == true, status.nodes.contains(where: { $0.id == node && $0.reachable })
+    {
+      throw CommandFailure(
+        "node \(id) is running at \(member.clientAddress): stop it first, or join with a token for "
+          + "a new ID")
+    }
+    let goal: Standing = aim == .learner || member?.standing == .learner ? .learner : .voter
+    try await start(id, inherited: inherited(from: cluster, status, isVoter: goal == .voter))
+    var arrival = MemberArrival(node: node, goal: goal, monitor: monitor)
+    do {
+      // A node with data responds only once it has a leader, which may need its new address first.
+      let found = existing == nil ? try await waitForResponse() : nil
+      // The leader notices by itself that a member has a new disk.
+      arrival.disk = found?.disk
+      if let found, member == nil {
+        try await cluster.addMember(
+          found, peerAddress: "\(peer)", clientAddress: "\(client)", as: aim)
+      } else if hasMoved == true {
+        try await cluster.moveMember(node, peerAddress: "\(peer)", clientAddress: "\(client)")
+      }
+    } catch {
+      if (error as? ClientError)?.outcome != .unknown { await undoStart() }
+      throw error
+    }
+    try await arrival.watch(cluster, until: .now + Limits.joinTimeout)
+    let unreachable = status.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
+    return Joined(node: node, standing: goal, unreachable: unreachable)
+  }
+
+  /// A cluster that has just been created, or has just lost the machine that is being replaced,
+  /// needs a moment for its election.
+  private func statusWithLeader(of cluster: KeyValueClient) async throws -> ClusterStatus {
+    let end = ContinuousClock.now + timeout
+    while true {
+      let status = try await cluster.status()
+      if status.nodes.contains(where: { $0.id == status.leader && $0.reachable }) { return status }
+      guard .now < end else {
+        throw CommandFailure(
+          "the cluster has no leader, so it cannot take a node in: see kvctl status on a member, "
+            + "then repeat the command", status: .unavailable)
+      }
+      try await Task.sleep(for: .milliseconds(200))
+    }
+  }
+
+  private func inherited(
+    from cluster: KeyValueClient, _ status: ClusterStatus, isVoter: Bool
+  ) async throws -> MachineConfiguration.Values {
+    // A configured node keeps what its operator has changed since.
+    guard existing == nil || configuration.original == nil else { return [] }
+    var shared: [String: String] = [:]
+    do throws(ClientError) { shared = try await cluster.sharedSettings() } catch {
+      guard error.code == .notFound else { throw error }
+      monitor.warn("the member runs an older version: only its VIP is inherited")
+      if let vip = status.vip.flatMap({ Endpoint($0.address) }), !vip.isOfThisMachine {
+        shared = ["vip.mode": "interface", "vip.address": vip.host]
+      }
+    }
+    return try configuration.inherited(
+      from: shared, beside: client.host, needsVIP: isVoter && !hasOwnVIP)
+  }
+}

@@ -1,0 +1,148 @@
+internal import ArgumentParser
+internal import Certificates
+internal import ClusterAdmin
+internal import FoundationEssentials
+internal import RaftTypes
+
+struct CACommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "ca", abstract: "Show, export or rotate the cluster's certificate authority.",
+    discussion: "Run these as root on a member's machine.",
+    subcommands: [Show.self, Export.self, Rotate.self], defaultSubcommand: Show.self)
+
+  struct Show: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Show the fingerprint and expiry of each trusted CA.",
+      discussion: """
+        Examples:
+          kvctl ca show
+        """)
+
+    @OptionGroup var place: ClusterDirectory
+
+    func run() throws {
+      let folder = try LocalNode.withAuthority(in: place.ofMember).folder
+      let active = try folder.authority().map(TrustedAuthority.init)
+      let lines = try folder.trustedAuthorities().flatMap { ca in
+        let end = LogTime(milliseconds: UInt64(max(0, ca.end.timeIntervalSince1970)) * 1000)
+        return [
+          try ca.fingerprint,
+          "  \(ca == active ? "in use" : "trusted"), expires on \(end.utc.prefix(10))",
+        ]
+      }
+      try Printer.print(lines + ["clients need \(folder.authorityFile)"])
+    }
+  }
+
+  struct Export: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Write the CA's certificate and private key to a new file.",
+      discussion: """
+        With this file, kvctl setup --restore --ca makes a cluster that existing clients trust. \
+        The key grants full control of the cluster: store it off-site, like a password.
+
+        Examples:
+          kvctl ca export quoin-ca.pem
+        """)
+
+    @Argument(help: "File to create.") var file: String
+    @OptionGroup var place: ClusterDirectory
+
+    func run() throws {
+      guard file != "-", FileKind.of(file) == .nothing else {
+        throw CommandFailure("\(file) exists: name a new file", status: .usage)
+      }
+      let authority = try CARotation(in: place.ofMember, monitor: SilentMonitor()).current()
+      try SecretFile.write(authority.exportText, to: file, isSecret: true)
+      try Printer.print("wrote \(file); it grants full control of the cluster")
+    }
+  }
+
+  struct Rotate: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Replace the CA.",
+      discussion: """
+        A planned rotation fails no request. The first run makes every member trust a new CA \
+        beside the old one. Give clients the updated CA file, then run --finish on the same \
+        machine.
+
+        --compromised is for a stolen disk or key. There is no overlap: it restarts this node with \
+        a new CA and prints a command for each other member. The cluster is unavailable until a \
+        majority has run it. --finish then resets root's password and all login tokens.
+
+        Examples:
+          kvctl ca rotate
+          kvctl ca rotate --finish
+          kvctl ca rotate --compromised
+        """)
+
+    @Argument(help: "With --compromised: the token that the first machine printed.")
+    var token: String?
+    @Flag(help: "Complete the rotation that was begun on this machine.") var finish = false
+    @Flag(help: "Stop trusting the old CA immediately.") var compromised = false
+    @Flag(help: "Do not ask for confirmation.") var yes = false
+    @OptionGroup var place: ClusterDirectory
+
+    func validate() throws {
+      guard token == nil || compromised && !finish else {
+        throw ValidationError("A token goes with --compromised, and not with --finish.")
+      }
+    }
+
+    func run() async throws {
+      let rotation = try CARotation(in: place.ofMember, monitor: TerminalMonitor())
+      let again = "kvctl ca rotate --finish" + place.option
+      if finish { return try await complete(rotation) }
+      guard compromised else {
+        let next = try await rotation.begin()
+        return try Printer.print([
+          "all members trust a second CA: \(try next.fingerprint)",
+          "give every client \(rotation.folder.authorityFile), which has both; then run here:",
+          "  " + again,
+        ])
+      }
+      guard let text = token else { return try await replace(rotation, then: again) }
+      guard let token = JoinToken(text) else {
+        throw CommandFailure("this is no token: paste the whole line", status: .usage)
+      }
+      try await rotation.follow(token)
+      try Printer.print("this machine trusts only the new CA")
+    }
+
+    private func replace(_ rotation: CARotation, then finish: String) async throws {
+      if !yes {
+        let warning = "Every client and member is cut off until it has the new CA."
+        guard Terminal.canAsk else {
+          throw CommandFailure("\(warning) Repeat with --yes; nothing was changed", status: .usage)
+        }
+        try Terminal.ask(warning, toType: "rotate")
+      }
+      let tokens = try await rotation.beginCompromised()
+      let commands = tokens.flatMap { node, token in
+        [
+          "on node \(node.number), if you still control it:",
+          "  kvctl ca rotate --compromised \(token.text)",
+        ]
+      }
+      try Printer.print(
+        ["this machine trusts only the new CA"] + commands + ["then run here:", "  " + finish])
+    }
+
+    private func complete(_ rotation: CARotation) async throws {
+      guard let pending = try rotation.folder.rotation() else {
+        throw CommandFailure(
+          "no rotation was begun on this machine: run --finish where you ran kvctl ca rotate")
+      }
+      var lines = ["the old CA is no longer trusted; export the new one with kvctl ca export"]
+      if pending.isCompromised {
+        let file = try await rotation.finishCompromised()
+        lines +=
+          file.map { ["root has a new password, in \($0); all login tokens are invalid"] } ?? []
+        lines.append("check kvctl user ls and kvctl member ls for entries that are not yours")
+      } else {
+        try await rotation.finish(pending.next)
+      }
+      try Printer.print(lines)
+    }
+  }
+}

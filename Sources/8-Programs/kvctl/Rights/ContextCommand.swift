@@ -1,0 +1,63 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+
+struct ContextCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "context", abstract: "List and switch the clusters that kvctl login has saved.",
+    subcommands: [List.self, Use.self, Unset.self, Remove.self], defaultSubcommand: List.self)
+
+  struct List: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "ls", abstract: "List contexts.",
+      discussion: """
+        Examples:
+          kvctl context ls
+        """, aliases: ["list"])
+
+    func run() throws {
+      var table = Table([("CURRENT", .left), ("NAME", .left), ("ENDPOINTS", .left)])
+      for name in ClusterContext.names {
+        let urls = (try? ClusterContext(named: name).urls) ?? []
+        table.add([name == ClusterContext.current ? "*" : "", name, urls.joined(separator: ",")])
+      }
+      try Printer.print(table.lines)
+    }
+  }
+
+  struct Use: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Make a context the current one.",
+      discussion: """
+        Examples:
+          kvctl context use production
+        """)
+
+    @Argument(help: "Context name.") var name: String
+
+    func run() throws { try ClusterContext.use(ClusterContext(named: name).name) }
+  }
+
+  struct Unset: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Use this machine's cluster again, instead of a context.",
+      discussion: """
+        Examples:
+          kvctl context unset
+        """)
+
+    func run() throws { try ClusterContext.use(nil) }
+  }
+
+  struct Remove: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Delete a context and its login token.",
+      discussion: """
+        Examples:
+          kvctl context remove production
+        """)
+
+    @Argument(help: "Context name.") var name: String
+
+    func run() throws { try ClusterContext(named: name).remove() }
+  }
+}
