@@ -1,0 +1,163 @@
+"""Debian machines with real systemd: systemd-nspawn on overlays of one image, on one bridge."""
+
+import contextlib
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+
+_BRIDGE = "lab0"
+_PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
+
+
+class Failed(RuntimeError):
+    """The product or the runbook did not do what it says."""
+
+
+@dataclass(frozen=True)
+class Result:
+    status: int
+    # Standard output and standard error.
+    text: str
+
+
+def wait_until(what: str, condition: Callable[[], bool], seconds: float = 30) -> None:
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Failed(f"waited {seconds} s for {what}")
+        time.sleep(0.2)
+
+
+def _host(*words: object) -> None:
+    subprocess.run([str(word) for word in words], check=True)
+
+
+def prepare_network() -> None:
+    """The caller has mount and network namespaces of its own."""
+    _host("mount", "-t", "tmpfs", "run", "/run")
+    _host("ip", "link", "add", _BRIDGE, "up", "type", "bridge")
+
+
+class Machine:
+    """`shared` is mounted at /mnt/offsite."""
+
+    def __init__(
+        self, name: str, address: str, image: pathlib.Path, work: pathlib.Path, shared: pathlib.Path
+    ) -> None:
+        self.name = name
+        self.address = address
+        self._image = image
+        self._home = work / name
+        self.root = self._home / "root"
+        self._shared = shared
+        self._nspawn: subprocess.Popen[bytes] | None = None
+        self._init = 0
+        unified = pathlib.Path("/sys/fs/cgroup/unified")
+        parent = unified if unified.is_dir() else unified.parent
+        self._cgroup = parent / f"quoin-runbook-{os.getpid()}-{name}"
+
+    def boot(self) -> None:
+        """Starts it, on a new disk unless it has one."""
+        if not self.root.exists():
+            self._make_disk()
+        self._make_network()
+        self._cgroup.mkdir()
+        command = [
+            "systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit",
+            "--console=passive", "--resolv-conf=off", "--capability=CAP_NET_ADMIN",
+            f"--machine={self.name}", f"--directory={self.root}",
+            f"--network-namespace-path=/run/netns/{self.name}",
+            f"--bind={self._shared}:/mnt/offsite",
+        ]  # fmt: skip
+        enter = f'echo $$ >{self._cgroup}/cgroup.procs && exec "$@" >{self._home}/console 2>&1'
+        self._nspawn = subprocess.Popen(
+            ["sh", "-c", enter, "sh", *command],
+            stdin=subprocess.DEVNULL,
+            env={"PATH": _PATH, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
+        )
+        wait_until(f"{self.name} to boot", self._has_booted, 60)
+
+    def _has_booted(self) -> bool:
+        if self._nspawn is None or self._nspawn.poll() is not None:
+            raise Failed(f"{self.name} does not boot: {(self._home / 'console').read_text()}")
+        pid = self._nspawn.pid
+        children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        self._init = int(children[-1]) if children else 0
+        with contextlib.suppress(OSError):
+            if pathlib.Path(f"/proc/{self._init}/comm").read_text() == "systemd\n":
+                state = self.run("systemctl is-system-running").text.strip()
+                return state in ("running", "degraded")
+        return False
+
+    def _make_disk(self) -> None:
+        for name in ("upper", "work", "root"):
+            (self._home / name).mkdir(parents=True)
+        layers = f"lowerdir={self._image},upperdir={self._home}/upper,workdir={self._home}/work"
+        _host("mount", "-t", "overlay", "overlay", "-o", layers, self.root)
+        (self.root / "etc/machine-id").write_text(os.urandom(16).hex() + "\n")
+        (self.root / "etc/hostname").write_text(self.name + "\n")
+        # As Debian's installer writes it.
+        (self.root / "etc/hosts").write_text(f"127.0.0.1 localhost\n127.0.1.1 {self.name}\n")
+
+    def _make_network(self) -> None:
+        _host("ip", "netns", "add", self.name)
+        _host("ip", "link", "add", self.name, "up", "master", _BRIDGE, "type", "veth",
+              "peer", "eth0", "netns", self.name)  # fmt: skip
+        _host("ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "eth0")
+        for link in ("lo", "eth0"):
+            _host("ip", "-n", self.name, "link", "set", link, "up")
+
+    def start(self, command: str) -> "subprocess.Popen[str]":
+        """Runs a shell command as root, in root's home."""
+        return subprocess.Popen(
+            ["nsenter", f"--target={self._init}", "--all", "sh", "-c", f"cd && {command}"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            env={"PATH": _PATH, "HOME": "/root", "DEBIAN_FRONTEND": "noninteractive"},
+        )
+
+    def run(self, command: str, typed: str = "") -> Result:
+        process = self.start(command)
+        try:
+            text = process.communicate(typed, timeout=120)[0]
+        except subprocess.TimeoutExpired:
+            process.kill()
+            raise Failed(f"{self.name}: {command} did not end") from None
+        return Result(process.returncode, text)
+
+    def must(self, command: str, typed: str = "") -> str:
+        result = self.run(command, typed)
+        if result.status != 0:
+            raise Failed(f"{self.name}: {command} exited with {result.status}:\n{result.text}")
+        return result.text
+
+    @property
+    def is_on(self) -> bool:
+        return self._nspawn is not None
+
+    def cut_power(self) -> None:
+        if self._nspawn is None:
+            return
+        # First, so that the others see silence and no closed connections.
+        _host("ip", "link", "delete", self.name)
+        if self._nspawn.poll() is None:
+            os.kill(self._init or self._nspawn.pid, signal.SIGKILL)
+        self._nspawn.wait()
+        self._nspawn = None
+        _host("ip", "netns", "delete", self.name)
+        for directory, _, _ in os.walk(self._cgroup, topdown=False):
+            os.rmdir(directory)
+
+    def destroy(self) -> None:
+        """It is off, and its disk is gone."""
+        self.cut_power()
+        if self.root.is_mount():
+            _host("umount", self.root)
+        shutil.rmtree(self._home, ignore_errors=True)

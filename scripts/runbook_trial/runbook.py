@@ -1,0 +1,69 @@
+"""Runs the commands of the documentation, as they stand there."""
+
+import pathlib
+import re
+from collections.abc import Iterator
+
+from nspawn import Failed, Machine
+
+_PAGES = ("getting-started/INSTALL.md", "guides/OPERATIONS.md")
+_COMMAND = re.compile(r"(\w+)[#$] (.+)")
+# Typed at every prompt.
+PASSWORD = "correct-horse"
+
+
+class Runbook:
+    def __init__(self, docs: pathlib.Path, machines: dict[str, Machine]) -> None:
+        self._machines = machines
+        self._sections: dict[str, list[tuple[str, str]]] = {}
+        self._done: set[str] = set()
+        self._printed: list[str] = []
+        for page in _PAGES:
+            self._read((docs / page).read_text())
+
+    def _read(self, text: str) -> None:
+        heading, is_console = "", False
+        for line in text.splitlines():
+            if line.startswith("```"):
+                is_console = line == "```console"
+            elif line.startswith("## "):
+                heading = line[3:]
+            elif is_console:
+                found = _COMMAND.fullmatch(line)
+                if not found:
+                    raise Failed(f"'{line}' has no prompt")
+                self._sections.setdefault(heading, []).append((found[1], found[2]))
+
+    def steps(self, heading: str) -> Iterator[str]:
+        """Runs a section's commands one by one, and yields what each has printed."""
+        print(f"==> {heading}", flush=True)
+        for name, command in self._sections[heading]:
+            typed = self._completed(command)
+            print(f"{name}# {typed}", flush=True)
+            text = self._machines[name].must(typed, PASSWORD + "\n")
+            if not typed.startswith("apt "):
+                print("".join(f"    {line}\n" for line in text.splitlines()), end="", flush=True)
+            self._printed = [line.strip() for line in text.splitlines()] + self._printed
+            yield text
+        self._done.add(heading)
+
+    def run(self, heading: str) -> str:
+        return "".join(self.steps(heading))
+
+    def _completed(self, command: str) -> str:
+        """A line with a token is the one that kvctl has printed, and is used once."""
+        if "FINGERPRINT" in command:
+            found = next(line for line in self._printed if re.fullmatch(r"[0-9a-f]{64}", line))
+            return command.replace("FINGERPRINT", found)
+        start, token, rest = command.partition("TOKEN")
+        if not token:
+            return command
+        for line in self._printed:
+            if line.startswith(start):
+                self._printed.remove(line)
+                return line + rest
+        raise Failed(f"kvctl has printed no line that begins with '{start}'")
+
+    @property
+    def unused(self) -> list[str]:
+        return [heading for heading in self._sections if heading not in self._done]
