@@ -110,11 +110,15 @@ struct StatusTests {
     let report = trio[leader].replica.ownReport
     let short = report.answer(to: [])
     let long = report.answer(to: NodeReport.question)
-    #expect(long.starts(with: short))
-    #expect(try NodeReport(decoding: long) == report)
+    let newest = report.answer(to: NodeReport.questionWithBackups)
+    var released = report.status
+    released.makesBackups = nil
+    #expect(long.starts(with: short) && newest.dropLast() == long)
+    #expect(try NodeReport(decoding: newest) == report)
+    #expect(try NodeReport(decoding: long).votersInStep == report.votersInStep)
     #expect(try NodeReport(decoding: short).votersInStep == nil)
-    #expect(try NodeReport(decoding: short).status == report.status)
-    #expect(throws: DecodingFault.self) { try NodeReport(decoding: long + [0]) }
+    for bytes in [short, long] { #expect(try NodeReport(decoding: bytes).status == released) }
+    #expect(throws: DecodingFault.self) { try NodeReport(decoding: newest + [0]) }
     #expect(throws: DecodingFault.self) { try NodeReport(decoding: long.dropLast()) }
   }
 
@@ -124,7 +128,7 @@ struct StatusTests {
     trio.step(followers[0], .addressObstacle("no guard"))
     let report = trio[followers[0]].replica.ownReport
     #expect(report.status.remarks == ["could not hold the cluster's address: no guard"])
-    #expect(try NodeReport(decoding: report.answer(to: NodeReport.question)) == report)
+    #expect(try NodeReport(decoding: report.answer(to: NodeReport.questionWithBackups)) == report)
     #expect(try NodeReport(decoding: report.answer(to: [])).status.remarks.isEmpty)
   }
 

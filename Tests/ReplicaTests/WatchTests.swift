@@ -70,6 +70,26 @@ struct WatchTests {
     for tag in 1...100 as ClosedRange<UInt64> { #expect(told(&trio, leader, tag: tag) == ["a"]) }
   }
 
+  @Test("a wait that expires before it is served does not skip the change")
+  func expiredWait() {
+    var (trio, leader, _) = Trio.led { $0.limits.workAtOnce = 1 }
+    let before = trio[leader].replica.store.revision
+    let wait = ClientRequest.awaitChange(RangeQuery(range: .key([0x61])), after: before)
+    for tag in 1...200 as ClosedRange<UInt64> {
+      trio.step(
+        leader, .subscribe(ClientCall(wait, timeoutMilliseconds: 1), tag: tag), .wantsNews(tag: tag)
+      )
+    }
+    _ = trio.call(leader, .put("a", "x"))
+    trio.now = trio.now + .milliseconds(100)
+    trio.step(leader)
+    let expired = trio[leader].news.values.joined().compactMap { news -> Revision? in
+      guard case .reply(let reply) = news, case .progress = reply.body else { return nil }
+      return reply.stamp.revision
+    }
+    #expect(!expired.isEmpty && expired.allSatisfy { $0 == before })
+  }
+
   @Test("every node tells what it applies, and nothing of other keys", arguments: [true, false])
   func changes(atLeader: Bool) {
     var (trio, leader, followers) = Trio.led()

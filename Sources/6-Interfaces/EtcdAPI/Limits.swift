@@ -48,6 +48,8 @@ enum Limits {
   /// read history later.
   static let streamEventBytes = 16 << 20
   static let nodeEventBytes = 256 << 20
+  /// What each stream may have beside these.
+  static let streamEventAllowance = 128 << 10
   /// A response up to this size is not counted: each watch has at most one.
   static let smallEventBytes = 2 << 10
   /// What a watch that has fallen behind may be sent next: one page of the store.

@@ -271,8 +271,7 @@ struct Watches: Sendable {
     for tag in table.ringing(at: now) {
       guard let watch = table[tag] else { continue }
       guard watch.purpose == .events else {
-        send(.progress(node.store.revision), to: tag, &node)
-        table.remove(tag)
+        expire(watch, tag, &node)
         continue
       }
       guard watch.end > now else {
@@ -287,6 +286,19 @@ struct Watches: Sendable {
       }
       table.wind(tag, for: watch.query.nextProgress(after: now))
     }
+  }
+
+  /// Ends a wait for one change. Its client goes on from the response's revision, which therefore
+  /// must not include changes that it has yet to be sent.
+  private mutating func expire(_ watch: Watch, _ tag: UInt64, _ node: inout ReplicaState) {
+    let isCaughtUp = watch.stage == .waiting && watch.hasBegun && table.seen == node.store.revision
+    let revision = min(node.store.revision, isCaughtUp ? table.seen : watch.position.revision)
+    let stamp = ReplyStamp(
+      node: node.settings.id, term: node.core.term, index: node.store.appliedIndex,
+      revision: revision)
+    let reply = ClientReply(stamp: stamp, body: .progress(revision))
+    node.effects.news.append(WatchNews(tag: tag, body: .reply(reply)))
+    table.remove(tag)
   }
 
   /// A node that stops, or has lost contact with the cluster, sends its clients to another. Busy

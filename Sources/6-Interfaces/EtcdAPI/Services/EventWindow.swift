@@ -10,12 +10,15 @@ final class EventWindow {
     fileprivate let node: Admission.Permit
     /// Whether it waits for the client rather than for the node.
     var isSent = false
+    fileprivate var isAllowance = false
 
     init(bytes: Int) { (stream, node) = (.init(weight: bytes), .init(weight: bytes)) }
   }
 
   private let stream = Admission(capacity: Limits.streamEventBytes)
   private let node: Admission
+  /// Beside the node's, so that ordinary events need not wait for other clients.
+  private let allowance = Admission(capacity: Limits.streamEventAllowance)
   private let request: RequestContext
   private let output: any CallOutput
   private var shares: [ObjectIdentifier: Share] = [:]
@@ -29,6 +32,12 @@ final class EventWindow {
 
   /// Nil if there is no room now.
   func take(_ bytes: Int) -> Share? {
+    if allowance.hasRoom(for: bytes), bytes <= Limits.streamEventAllowance {
+      let share = Share(bytes: bytes)
+      share.isAllowance = true
+      allowance.acquire(share.stream) {}
+      return share
+    }
     guard stream.hasRoom(for: bytes), node.hasRoom(for: bytes) else { return nil }
     let share = Share(bytes: bytes)
     wait(for: share) {}
@@ -45,6 +54,7 @@ final class EventWindow {
   }
 
   func release(_ share: Share) {
+    guard !share.isAllowance else { return allowance.release(share.stream) }
     guard shares.removeValue(forKey: ObjectIdentifier(share)) != nil else { return }
     if share.isSent { checksWithoutProgress = 0 }
     node.release(share.node)
