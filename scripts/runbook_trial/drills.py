@@ -104,7 +104,7 @@ class Drills:
         rejected(self.laptop, f"kvctl login https://{_VIP} ann --fingerprint 00", "fingerprint")
         self.book.run("Connect from another machine")
         self.every_node_holds_the_vip()
-        expect(self.n1.must("kvctl setup --host 10.0.0.1"), "already node 1")
+        expect(self.n1.must("kvctl setup"), "already node 1")
         rejected(self.n1, "setpriv --reuid nobody kvctl status", "root")
         rejected(self.n1, "setpriv --reuid nobody kvctl member token", "as root")
 
@@ -152,7 +152,9 @@ class Drills:
             " https://10.0.0.$((i % 3 + 1)):7379/v1/kv/shop/load; done"
         )
         time.sleep(1)
-        for _ in self.book.steps("Rotate the CA"):
+        for number, _ in enumerate(self.book.steps("Rotate the CA")):
+            if number == 0:
+                rejected(self.n2, "kvctl ca rotate", "begun on another member")
             self.laptop.must("cp /mnt/offsite/authority.pem ca.new && mv ca.new ca.pem")
             time.sleep(1)
         self.laptop.must("touch stop")
@@ -170,6 +172,9 @@ class Drills:
         before = self.n1.must(f"cat {_CONFIGURATION}")
         self.book.run("Upgrade or reinstall the package")
         self.book.run("Change a setting")
+        self.n1.must("cp /var/lib/quoin/n1/tls/node.* /etc/quoin")
+        files = "--tls-certificate /etc/quoin/node.pem --tls-key /etc/quoin/node.key"
+        rejected(self.n1, f"kvnode --config {_CONFIGURATION} {files} --check-config", "denied")
         print("==> Removal, purge and power loss", flush=True)
         self.n1.must(f"apt remove --yes quoin && {_INSTALL}")
         self.settled()

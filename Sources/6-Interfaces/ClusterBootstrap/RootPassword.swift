@@ -56,6 +56,6 @@ package struct RootPassword {
   /// Lines to print after the cluster is created or started.
   package var hint: [String] {
     guard exists else { return [] }
-    return ["users must sign in; the password of root is in \(file)", ""]
+    return ["authentication is enabled; the password of root is in \(file)", ""]
   }
 }

@@ -38,7 +38,12 @@ enum KVNode {
       end(2, "kvnode: \(error)")
     }
     if CommandLine.arguments.contains(checkFlag) {
-      do { try configuration.check() } catch { end(2, "kvnode: \(error)") }
+      do {
+        try ProcessUser.impersonate(configuration)
+        try configuration.check()
+      } catch {
+        end(2, "kvnode: \(error)")
+      }
       return print("the configuration is valid")
     }
     configuration.processMetrics = Heap.write

@@ -149,6 +149,7 @@ extension ClientConnection {
         try HostNames.checkOrigin(target.authority ?? fields.host, fields.origin)
       }
       if head.method == .options {
+        if let missingCertificate { throw missingCertificate }
         exchange.state = .answered(try options(target))
         exchanges.append(exchange)
         begin(.discarding(0))

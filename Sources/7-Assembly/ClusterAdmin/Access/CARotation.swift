@@ -38,10 +38,17 @@ package struct CARotation {
   // MARK: Planned
 
   /// Makes every member trust a new CA beside the current one.
-  package func begin() async throws -> TrustedAuthority {
+  /// - Parameter abandoning: replaces a rotation that was begun on another member.
+  package func begin(abandoning: Bool) async throws -> TrustedAuthority {
     let pending = try folder.rotation()
     guard pending?.isCompromised != true else {
       throw CommandFailure("a compromised CA is being replaced: run kvctl ca rotate --finish")
+    }
+    let own = try [current(), pending?.next].compactMap { $0.map(TrustedAuthority.init) }
+    guard try abandoning || folder.trustedAuthorities().allSatisfy(own.contains) else {
+      throw CommandFailure(
+        "a rotation was begun on another member, the one whose kvctl ca show says so: run --finish "
+          + "there, or repeat with --yes to abandon it; nothing was changed")
     }
     let next = try pending?.next ?? .made()
     try folder.record(.init(next: next, isCompromised: false))
@@ -51,6 +58,12 @@ package struct CARotation {
 
   /// Makes every member use only the CA that `begin` has made.
   package func finish(_ next: Authority) async throws {
+    guard try folder.trustedAuthorities().contains(TrustedAuthority(next)) else {
+      try folder.record(nil)
+      throw CommandFailure(
+        "the rotation that was begun here was interrupted or abandoned, so clients do not have its "
+          + "CA: begin again with kvctl ca rotate; nothing was changed")
+    }
     // This node goes last: until all have switched, it can sign with a CA that all trust.
     let members = try await members().sorted { $0.id.number != own.id && $1.id.number == own.id }
     if try TrustedAuthority(current()) != TrustedAuthority(next) {
@@ -115,6 +128,8 @@ package struct CARotation {
   package func follow(_ token: JoinToken) async throws {
     let isRepeated = try current().fingerprint == token.fingerprint
     try await install(isRepeated ? current() : Enrollment.redeem(token).authority)
+    // The key of a planned rotation may have been stolen as well.
+    if try folder.rotation()?.isCompromised == false { try folder.record(nil) }
   }
 
   /// The nodes are restarted, because their open connections may be an attacker's.

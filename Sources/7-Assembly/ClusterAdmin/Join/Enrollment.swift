@@ -41,8 +41,8 @@ package struct Enrollment {
     }
     guard let authority = token.authority(among: shown) else {
       throw CommandFailure(
-        "whoever answers at \(issuer) does not belong to the cluster of this token: somebody may "
-          + "be in between, or the token is an old one. It was not sent")
+        "the server at \(issuer) does not have the CA that the token names: it is of another "
+          + "cluster or an earlier CA, or the connection is intercepted; it was not sent")
     }
     var configuration = ClientConfiguration(endpoints: [issuer], deadline: timeout)
     configuration.encryption = ClientEncryption(clusterCA: authority)

@@ -47,7 +47,13 @@ extension MachineSetup {
   ) async throws -> Joined {
     if let existing { try Dialing.encrypt(asNodeWillIn: existing.data) }
     let cluster = try member()
-    let membership = try await cluster.members()
+    let membership: MembershipAnswer
+    do throws(ClientError) { membership = try await cluster.members() } catch {
+      guard error.message.contains("speaks TLS") else { throw error }
+      throw CommandFailure(
+        "this cluster has TLS, so --join needs a token: run kvctl member token on a member",
+        status: .usage)
+    }
     let next = (membership.members.map(\.id.number).max() ?? 0) + 1
     return try await join(existing?.id ?? ownID(in: membership) ?? next, through: cluster, as: aim)
   }

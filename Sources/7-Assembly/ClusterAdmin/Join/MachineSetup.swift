@@ -51,9 +51,28 @@ package struct MachineSetup {
     }
     self.chosen = chosen
     try ClusterCreation.finishInterrupted(directory)
+    await Self.awaitFormatting(in: directory)
     existing = try LocalNode.all(in: directory).first
     _ = try configuration.revised(with: file(1).values + chosen)
     try await checkMachine()
+  }
+
+  /// The node that a configuration file describes, if it has data.
+  package static func configuredNode(in configuration: String) -> NodeFile? {
+    let file = (try? ConfigurationFile(path: configuration)).flatMap(NodeFile.init)
+    return file?.data.map { access($0 + "/identity", F_OK) == 0 } == true ? file : nil
+  }
+
+  /// A node that an interrupted join has left running may be formatting its directory.
+  private static func awaitFormatting(in directory: String) async {
+    for _ in 0..<100 {
+      guard case .occupied? = try? ClusterCreation.survey(directory),
+        (try? LocalNode.all(in: directory))?.isEmpty == true,
+        let places = try? LocalCluster.dataDirectories(directory),
+        places.contains(where: { (try? NodeProcess.running(on: $0)) != nil })
+      else { return }
+      try? await Task.sleep(for: .milliseconds(100))
+    }
   }
 
   private static func checked(directory: String, _ flag: String) throws(CommandFailure) -> String {
@@ -128,6 +147,8 @@ package struct MachineSetup {
     let directories = [directory] + (revised[.backupTo].map { [$0] } ?? [])
     for path in directories { try Self.prepare(path) }
     try configuration.write(revised)
+    let isChanged = revised.text != configuration.original?.text
+    if existing != nil, isChanged { monitor.warn("\(configuration.path) has changed: restarting") }
     guard ServiceManager.isPresent else {
       return monitor.warn(
         "no systemd runs here: start the node with  kvnode --config \(configuration.path)")
@@ -135,7 +156,7 @@ package struct MachineSetup {
     do throws(CommandFailure) {
       try await ServiceManager.allow(directories)
       try await ServiceManager.start(
-        restarting: existing == nil || revised.text != configuration.original?.text)
+        restarting: existing == nil || isChanged)
       try await ServiceManager.enable()
     } catch {
       await undoStart()

@@ -15,7 +15,8 @@ package enum OwnAddress {
       defer { channel.close(promise: nil) }
       if let own = channel.localAddress?.ipAddress { return own }
     } catch {}
-    throw CommandFailure("no way leads to \(place): name this machine's address with --host")
+    throw CommandFailure(
+      "cannot reach \(place): its name does not resolve, or there is no route to it")
   }
 
   /// Throws unless a node can listen at `host` and be reached there by other machines.

@@ -6,6 +6,8 @@ internal import SystemPackage
 package enum InstalledNode {
   package static let configuration = "/etc/quoin/node.yaml"
 
+  static var isPackaged: Bool { access("/etc/quoin", F_OK) == 0 }
+
   /// Nil if there is no readable configuration.
   static func find() -> NodeFile? {
     (try? ConfigurationFile(path: configuration)).flatMap(NodeFile.init)

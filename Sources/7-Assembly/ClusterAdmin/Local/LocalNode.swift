@@ -60,8 +60,8 @@ package struct LocalNode {
     }
     guard let found = nodes.first(where: { $0.folder.isMade }) else {
       throw CommandFailure(
-        "the cluster in \(directory) has no TLS, so it has no CA and needs no token: add nodes with "
-          + "kvctl setup --join ADDRESS or kvctl member add, or run kvctl cluster secure")
+        "the cluster in \(directory) has no TLS, so it has no CA and needs no token: add nodes "
+          + "with kvctl setup --join ADDRESS or kvctl member add, or run kvctl cluster secure")
     }
     return found
   }

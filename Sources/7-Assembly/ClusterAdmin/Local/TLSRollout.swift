@@ -40,8 +40,8 @@ package struct TLSRollout {
       guard !(shown ?? []).compactMap(TrustedAuthority.init(der:)).contains(where: trusted.contains)
       else { continue }
       throw CommandFailure(
-        "node \(member.id.number) at \(endpoint) is down or does not have this CA, and would be cut "
-          + "off: run the command that kvctl cluster secure prints for it; nothing was changed")
+        "node \(member.id.number) at \(endpoint) is down or does not have this CA, and would be "
+          + "cut off: run the command that kvctl cluster secure prints for it; nothing was changed")
     }
   }
 

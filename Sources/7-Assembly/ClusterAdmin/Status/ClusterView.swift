@@ -87,8 +87,13 @@ extension ClusterView {
       }
       let asked = endpoints.map(\.description).joined(separator: ", ")
       let advice =
-        InstalledNode.find() == nil
-        ? "start the cluster (kvctl cluster up)" : "see systemctl status \(ServiceManager.unit),"
+        if InstalledNode.find() != nil {
+          "see systemctl status \(ServiceManager.unit),"
+        } else if InstalledNode.isPackaged {
+          "run kvctl setup or kvctl login URL,"
+        } else {
+          "start the cluster (kvctl cluster up)"
+        }
       throw CommandFailure(
         "no node answers at \(asked): \(advice) or name --endpoints", status: .unavailable)
     }

@@ -1,3 +1,4 @@
+import Foundation
 import Glibc
 
 /// The user that the process runs as: root only as long as it takes to start the guard.
@@ -6,7 +7,7 @@ package enum ProcessUser {
   /// that user. Returns if no switch is needed. Call it before anything is opened.
   package static func settle(_ configuration: NodeConfiguration, warn: (String) -> Void) throws {
     guard let name = configuration.user else { return }
-    let (user, group) = try find(name)
+    let user = try find(name).0
     guard geteuid() == 0 else {
       if geteuid() == user { return }
       throw StartFault.unusable(
@@ -18,16 +19,29 @@ package enum ProcessUser {
       // Without a guard the node still votes and stores data.
       warn("\(error): goes on without a guard")
     }
-    guard initgroups(name, group) == 0, setgid(group) == 0, setuid(user) == 0 else {
-      throw StartFault.unusable(
-        "node.user", reason: "cannot become \(name): \(String(cString: strerror(errno)))")
-    }
+    try become(name)
     // Every way back must be shut: capabilities(7), with setuid(2) leaving all three ids.
     if user != 0, setuid(0) == 0 {
       throw StartFault.unusable(
         "node.user", reason: "this process became \(name) and could return to root")
     }
     if user != 0 { try startOver() }
+  }
+
+  /// Makes root the user that the node will run as, so that a check sees the files as it will.
+  package static func impersonate(_ configuration: NodeConfiguration) throws {
+    let owner = try? FileManager.default.attributesOfItem(atPath: configuration.data)[
+      .ownerAccountName]
+    guard geteuid() == 0, let name = configuration.user ?? owner as? String else { return }
+    try become(name)
+  }
+
+  private static func become(_ name: String) throws(StartFault) {
+    let (user, group) = try find(name)
+    guard initgroups(name, group) == 0, setgid(group) == 0, setuid(user) == 0 else {
+      throw StartFault.unusable(
+        "node.user", reason: "cannot become \(name): \(String(cString: strerror(errno)))")
+    }
   }
 
   /// Throws unless the process runs as `node.user`. An embedded node cannot switch users.

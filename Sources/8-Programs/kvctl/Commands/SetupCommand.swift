@@ -6,6 +6,7 @@ internal import FoundationEssentials
 internal import KeyValueClient
 internal import KeyValueStore
 internal import NetworkTypes
+internal import NodeConfig
 internal import RaftTypes
 
 /// From an installed package to a node that serves.
@@ -72,7 +73,6 @@ struct SetupCommand: AsyncParsableCommand {
         "--client-port and --peer-port must be two ports from 1 on."
       ),
       (isHost != false, "--host is an address or a name, without a port."),
-      (host != nil || join != nil, "A new cluster needs --host, this machine's address."),
       (
         join == nil || !plain && restore == nil && ca == nil,
         "--plain, --restore and --ca are for a new cluster, not for --join."
@@ -85,7 +85,19 @@ struct SetupCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    guard let join else { return try await create(on: host ?? "") }
+    // On a machine that is set up, its addresses need not be repeated.
+    if host == nil, let known = MachineSetup.configuredNode(in: config), let node = known.data {
+      var repeated = self
+      (repeated.host, repeated.data) = (known.client.host, try Paths.absolute(node + "/.."))
+      (repeated.clientPort, repeated.peerPort) = (known.client.port, known.peer.port)
+      return try await repeated.run()
+    }
+    guard let join else {
+      guard let host else {
+        throw CommandFailure("a new cluster needs --host, this machine's address", status: .usage)
+      }
+      return try await create(on: host)
+    }
     let token = JoinToken(join)
     guard token != nil || !join.contains("/") || Endpoint(join) != nil else {
       throw CommandFailure("the join token is incomplete: paste the whole line", status: .usage)

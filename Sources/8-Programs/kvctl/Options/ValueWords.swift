@@ -8,7 +8,7 @@ enum ValueWords {
   /// Options of `put` and `cas` that take the next word.
   static let valued: Set<String> = [
     "--file", "-f", "--revision", "--endpoints", "--timeout", "--output", "-o", "--ttl", "--lease",
-    "--lock", "--cacert", "--cert", "--key", "--user",
+    "--lock", "--cacert", "--cert", "--key", "--user", "--context",
   ]
 
   /// The same command with its options first and `--` between them and the rest.

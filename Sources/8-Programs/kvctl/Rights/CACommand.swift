@@ -22,6 +22,8 @@ struct CACommand: AsyncParsableCommand {
 
     func run() throws {
       let folder = try LocalNode.withAuthority(in: place.ofMember).folder
+      let pending =
+        try folder.rotation() == nil ? [] : ["a rotation was begun here: kvctl ca rotate --finish"]
       let active = try folder.authority().map(TrustedAuthority.init)
       let lines = try folder.trustedAuthorities().flatMap { ca in
         let end = LogTime(milliseconds: UInt64(max(0, ca.end.timeIntervalSince1970)) * 1000)
@@ -30,7 +32,7 @@ struct CACommand: AsyncParsableCommand {
           "  \(ca == active ? "in use" : "trusted"), expires on \(end.utc.prefix(10))",
         ]
       }
-      try Printer.print(lines + ["clients need \(folder.authorityFile)"])
+      try Printer.print(lines + pending + ["clients need \(folder.authorityFile)"])
     }
   }
 
@@ -46,11 +48,14 @@ struct CACommand: AsyncParsableCommand {
         """)
 
     @Argument(help: "File to create.") var file: String
+    @Flag(help: "Replace the file if it exists.") var force = false
     @OptionGroup var place: ClusterDirectory
 
     func run() throws {
-      guard file != "-", FileKind.of(file) == .nothing else {
-        throw CommandFailure("\(file) exists: name a new file", status: .usage)
+      guard file != "-", FileKind.of(file) == .nothing || force && FileKind.of(file) == .other
+      else {
+        throw CommandFailure(
+          "\(file) exists or is no regular file: name a new file, or pass --force", status: .usage)
       }
       let authority = try CARotation(in: place.ofMember, monitor: SilentMonitor()).current()
       try SecretFile.write(authority.exportText, to: file, isSecret: true)
@@ -94,7 +99,7 @@ struct CACommand: AsyncParsableCommand {
       let again = "kvctl ca rotate --finish" + place.option
       if finish { return try await complete(rotation) }
       guard compromised else {
-        let next = try await rotation.begin()
+        let next = try await rotation.begin(abandoning: yes)
         return try Printer.print([
           "all members trust a second CA: \(try next.fingerprint)",
           "give every client \(rotation.folder.authorityFile), which has both; then run here:",
@@ -133,7 +138,9 @@ struct CACommand: AsyncParsableCommand {
         throw CommandFailure(
           "no rotation was begun on this machine: run --finish where you ran kvctl ca rotate")
       }
-      var lines = ["the old CA is no longer trusted; export the new one with kvctl ca export"]
+      var lines = [
+        "the old CA is no longer trusted; replace your off-site copy of it (kvctl ca export)"
+      ]
       if pending.isCompromised {
         let file = try await rotation.finishCompromised()
         lines +=
