@@ -83,8 +83,8 @@ struct WatchTests {
     _ = trio.call(leader, .put("a", "x"))
     trio.now = trio.now + .milliseconds(100)
     trio.step(leader)
-    let expired = trio[leader].news.values.joined().compactMap { news -> Revision? in
-      guard case .reply(let reply) = news, case .progress = reply.body else { return nil }
+    let expired = trio[leader].news.values.compactMap { news -> Revision? in
+      guard case .reply(let reply)? = news.first, case .progress = reply.body else { return nil }
       return reply.stamp.revision
     }
     #expect(!expired.isEmpty && expired.allSatisfy { $0 == before })
