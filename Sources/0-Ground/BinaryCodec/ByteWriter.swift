@@ -55,13 +55,8 @@ public struct ByteWriter: Sendable {
 
   /// So many zeros.
   public mutating func write(zeros count: Int) {
-    // Appending a `repeatElement` stores one byte at a time.
-    for start in stride(from: 0, to: count, by: Self.zeros.count) {
-      bytes.append(contentsOf: Self.zeros.prefix(count - start))
-    }
+    bytes.append(contentsOf: repeatElement(0, count: count))
   }
-
-  private static let zeros = [UInt8](repeating: 0, count: 1024)
 
   /// Lets `body` overwrite `count` bytes that were written before.
   public mutating func patch(
