@@ -79,7 +79,7 @@ extension EndToEnd {
           (["get", "a", "--revision", "99999"] + cluster.connection, 1),
           (["compact", "99999"] + cluster.connection, 1),
           (["get"], 2), (["get", "a", "--bogus"], 2), (["nonsense"], 2),
-          (["get", "a", "--endpoints", "nowhere"], 2),
+          (["get", "a", "--endpoints", "no:where"], 2),
           (["get", "a", "--endpoints", "\(cluster.host):9", "--timeout", "300ms"], 4),
           (["bench", "put", "--idle", "3", "--endpoints", "\(cluster.vip),\(cluster.host):9"], 4),
         ]

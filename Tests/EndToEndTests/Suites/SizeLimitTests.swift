@@ -21,7 +21,7 @@ extension EndToEnd {
       [
         "compact", "login", "snapshot", "vip/announce", "auth/enable", "auth/disable",
         "users/{name}/revoke", "roles/{name}/forbid", "addresses/{address}/move", "cluster/join",
-        "cluster/upgrade", "cluster/leader/transfer", "cluster/members/{id}/promote",
+        "cluster/ca", "cluster/upgrade", "cluster/leader/transfer", "cluster/members/{id}/promote",
         "cluster/members/{id}/demote", "cluster/members/{id}/undrain",
       ].map { "POST /v1/\($0)" }
       + [

@@ -19,7 +19,9 @@ extension Error {
     if let tlsRejection { return tlsRejection }
     switch self {
     case let error as NIOConnectionError:
-      if let name = error.dnsAError ?? error.dnsAAAAError { return "\(name)" }
+      if (error.dnsAError ?? error.dnsAAAAError) != nil, error.connectionErrors.isEmpty {
+        return "the name does not resolve"
+      }
       guard let first = error.connectionErrors.first else { return "no address" }
       return first.error.inFewWords + first.target.loopbackHint(behind: error.host)
     case let error as IOError:
