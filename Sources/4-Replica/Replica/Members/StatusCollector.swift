@@ -84,6 +84,8 @@ struct StatusCollector: Sendable {
     else { return 0 }
     return Quorum.spare(in: membership) { voter in
       guard let report = reports[voter], report.status.canStore else { return false }
+      // The leader may not have noticed yet that the voter has restarted from an old copy.
+      guard report.status.term >= leader.status.term else { return false }
       // A leader of the first release does not say; then whoever has all committed entries counts.
       return leader.votersInStep?.contains(voter)
         ?? (report.status.lastIndex >= leader.status.commitIndex)
