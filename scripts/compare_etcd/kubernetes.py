@@ -85,13 +85,14 @@ def control_plane(cluster: Cluster, setting: Setting) -> Figures:
         figures = generator.read_figures(process)
     figures |= peaks.figures()
     figures |= {
-        "elections": cluster.settled_term() - term,
         "load_elections": load_elections,
         "seconds": seconds,
         "objects": setting.kubernetes_objects,
     }
     if refill_seconds is None:
-        return figures | {"failed": figures["failed"] + 1}
+        elections = max(term, *map(cluster.term_at, serving)) - term
+        return figures | {"failed": figures["failed"] + 1, "elections": elections}
+    figures["elections"] = cluster.settled_term() - term
     figures |= {"refill_seconds": refill_seconds, "restart_seconds": _restart(cluster)}
     cluster.await_leader()
     found = generator.run(setting.generator, cluster, "count", {"prefix": "/registry/"})["keys"]
