@@ -55,6 +55,29 @@ struct FullDiskTests {
     }
   }
 
+  @Test("a full disk still stores the entries of an election, and then no others")
+  func election() throws {
+    let options = LogOptions(segmentSize: 64 * 4096, reserveSize: 4096)
+    let disk = CrashableDisk()
+    try WriteAheadLog.format(disk, Sample.identity, genesis: Sample.genesis, options)
+    guard case .opened(let log, _) = try WriteAheadLog.open(disk, options, renewal: Sample.renewal)
+    else { throw LogFault.alreadyFormatted(found: []) }
+    disk.capacity = disk.used
+    func append(in term: UInt64) throws {
+      try log.append([Sample.entry(term, log.last.index.number + 1, size: 3000)])
+      try log.sync()
+    }
+    #expect(throws: LogFault.self) { for _ in 0..<1000 { try append(in: 1) } }
+    for term in UInt64(2)...3 {
+      try log.saveBallot(Ballot(term: Term(term), vote: nil))
+      // An entry that was waiting for room comes before the new leader's first.
+      try append(in: term - 1)
+      try append(in: term)
+      #expect(log.durable.term == Term(term))
+      #expect(throws: LogFault.self) { try append(in: term) }
+    }
+  }
+
   @Test("pitfall 51: a refused append leaves nothing of itself, however long it was")
   func allOrNothing() throws {
     let (disk, log) = try Sample.log()

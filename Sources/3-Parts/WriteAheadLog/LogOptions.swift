@@ -14,6 +14,9 @@ public struct LogOptions: Hashable, Sendable {
   /// that are a little behind.
   public let readTail: Int
 
+  /// Bytes at the end of the last segment that a full disk keeps for the entries of an election.
+  var electionReserve: Int { segmentSize / 4 }
+
   /// - Precondition: `segmentSize` is a multiple of 4096, at least four sectors, below 4 GiB.
   public init(
     segmentSize: Int = 64 << 20, reserveSize: Int = 64 << 20, spareLimit: Int = 16,

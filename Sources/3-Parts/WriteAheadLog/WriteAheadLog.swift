@@ -75,7 +75,9 @@ public final class WriteAheadLog<Files: FileSystem> {
         && end.index == head.index + (entries.count - 1),
       "append \(head.position)...\(end.position) to a log that ends at \(last)")
     let pieces = RecordPiece.pieces(.append, entries)
-    try spares.reserve(sizes(for: pieces))
+    // A new leader serves no read until a quorum has stored an entry of its term.
+    let isElection = last.term < ballots.ballot.term
+    try spares.reserve(sizes(for: pieces, keepingElectionReserve: !isElection))
     for piece in pieces {
       try place(piece)
       last = LogPosition(term: piece.term, index: piece.next.previous)
@@ -92,7 +94,7 @@ public final class WriteAheadLog<Files: FileSystem> {
     try refuseIfPoisoned()
     let wanted = entries.filter { faulty[$0.index] == $0.term }
     let pieces = RecordPiece.pieces(.fill, wanted)
-    try spares.reserve(sizes(for: pieces))
+    try spares.reserve(sizes(for: pieces, keepingElectionReserve: false))
     for piece in pieces { try place(piece) }
     for entry in wanted { faulty.remove(entry.index) }
   }
@@ -136,8 +138,9 @@ public final class WriteAheadLog<Files: FileSystem> {
   }
 
   // The sizes of the segments that `pieces` need beyond the current one, if nothing is merged or
-  // compressed.
-  private func sizes(for pieces: [RecordPiece]) -> [Int] {
+  // compressed. The end of a segment is the election reserve: other entries go there only once the
+  // next segment exists, so a disk that is full still has room for a new term.
+  private func sizes(for pieces: [RecordPiece], keepingElectionReserve: Bool) -> [Int] {
     var needed: [Int] = []
     var position = group.worstEnd
     var limit = segments[segments.count - 1].size
@@ -149,6 +152,9 @@ public final class WriteAheadLog<Files: FileSystem> {
         position = OnDiskFormat.firstRecord
       }
       position = OnDiskFormat.nextRecord(head: position, stored: stored)
+    }
+    if keepingElectionReserve, position > limit - options.electionReserve {
+      needed.append(options.segmentSize)
     }
     return needed
   }

@@ -45,6 +45,28 @@ extension EndToEnd {
       }
     }
 
+    @Test("with every disk full, the survivors of the leader elect another and serve reads")
+    func election() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        try await cluster.create()
+        let disks = try cluster.ids.map { try SmallDisk(at: cluster.directory($0), megabytes: 140) }
+        for id in cluster.ids { try cluster.start(id) }
+        try await cluster.serves()
+        defer { for id in cluster.ids { try? cluster.kill(id) } }
+        let notes = try await fill(cluster, "e")
+        #expect(notes.failures.count == 3)
+        // Small entries would still fit where a large one did not.
+        for _ in 0..<2 { _ = try? await cluster.client.put("small", "x") }
+        try cluster.kill(try await cluster.leader())
+        let found = try await eventually("a linearizable read") {
+          try? await cluster.client.get(Array("e1".utf8)[...])
+        }
+        #expect(found.value.count == notes.kept["e1"])
+        for id in cluster.ids { try? cluster.kill(id) }
+        withExtendedLifetime(disks) {}
+      }
+    }
+
     private func refusesForSpace(_ cluster: Cluster) async throws {
       _ = try await eventually("node 1 says that its disk is full") {
         let connection = try RawConnection(cluster.endpoint(1))
