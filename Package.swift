@@ -277,8 +277,8 @@ let package = Package(
     module(
       "ClusterBootstrap", on: .interfaces,
       uses: vocabulary + [
-        "AdminSupport", "Certificates", "ClientProtocol", "Credentials", "NetworkTypes",
-        "NodeConfig", "PosixStorage", "WriteAheadLog",
+        "AdminSupport", "Backups", "Certificates", "ClientProtocol", "Credentials", "KeyValueStore",
+        "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog",
       ], outside: system),
     // 7 Assembly
     module(
@@ -455,6 +455,7 @@ let package = Package(
       of: vocabulary + [
         "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
         "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig", "NodeRuntime",
+        "ClusterBootstrap",
       ],
       outside: nio + log),
     tests(

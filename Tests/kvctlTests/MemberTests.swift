@@ -57,7 +57,33 @@ struct MemberTests {
     #expect(refusal(4, cluster) == nil)
     #expect(refusal(5, nil)?.contains("node 5 answers there") == true)
     #expect(refusal(4, ClusterID(8, epoch: 1))?.contains("another cluster") == true)
-    #expect(refusal(4, ClusterID(7, epoch: 1))?.contains("before a recovery") == true)
+    #expect(refusal(4, ClusterID(7, epoch: 1))?.contains("data of epoch 1") == true)
+    #expect(refusal(4, cluster.with(epochID: 9))?.contains("epoch 2 (ID 9)") == true)
+  }
+
+  @Test("a site switch promotes, then moves leadership, then demotes")
+  func siteSwitch() {
+    let plan = MembershipPlan.voters([NodeID(3), NodeID(4)])
+    func step(_ standings: [Standing], leader: UInt64 = 1, joint: Bool = false)
+      -> MembershipPlan.Step
+    {
+      let members = Dictionary(uniqueKeysWithValues: zip(UInt64(1)..., standings))
+      return plan.step(in: membership(members, joint: joint, leader: leader))
+    }
+    #expect(step([.voter, .voter, .learner, .learner]) == .promote(NodeID(3)))
+    #expect(step([.voter, .voter, .joining, .learner]) == .wait)
+    #expect(step([.voter, .voter, .voter, .learner], joint: true) == .wait)
+    #expect(step([.voter, .voter, .voter, .voter]) == .transfer(to: NodeID(3)))
+    #expect(step([.voter, .voter, .voter, .voter], leader: 4) == .demote(NodeID(1)))
+    #expect(step([.learner, .learner, .voter, .voter], leader: 4) == .done)
+  }
+
+  @Test("trimming removes the highest ID first, and ends only on a leader's word")
+  func trim() {
+    let plan = MembershipPlan.trim(above: NodeID(1))
+    #expect(plan.step(in: membership([1: .voter, 2: .voter, 3: .joining])) == .remove(NodeID(3)))
+    #expect(plan.step(in: membership([1: .voter], leader: nil)) == .wait)
+    #expect(plan.step(in: membership([1: .voter])) == .done)
   }
 
   @Test("the table shows standings, whom a new member replaces, and what is under way")

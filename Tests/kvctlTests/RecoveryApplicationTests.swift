@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import ClusterBootstrap
 import Determinism
 import KeyValueStore
 import PosixStorage
@@ -47,6 +48,18 @@ struct RecoveryApplicationTests {
     #expect(try area.fingerprint(1) == before)
   }
 
+  @Test("independent recoveries reach the same epoch, and are different clusters to each other")
+  func independent() throws {
+    let area = try DisasterArea(nodes: [1, 2, 3, 4, 5])
+    for node in UInt64(1)...2 {
+      try area.write(node, through: 12)
+      try Self.application(area, [node]).run()
+    }
+    let (one, two) = (try area.recovery(1).identity.cluster, try area.recovery(2).identity.cluster)
+    #expect(one.description == two.description && one != two)
+    #expect(throws: CommandFailure.self) { try RecoveryPlan(area.copies([1, 2])) }
+  }
+
   @Test("all survivors get one state and one membership, in the next epoch, on new disks")
   func applied() throws {
     let area = try DisasterArea(nodes: [1, 2, 3, 4, 5])
@@ -57,7 +70,7 @@ struct RecoveryApplicationTests {
     let (one, two) = (try area.recovery(1), try area.recovery(2))
     #expect(one.snapshot?.descriptor == two.snapshot?.descriptor)
     let descriptor = try #require(one.snapshot?.descriptor)
-    #expect(descriptor.cluster == ClusterID(Survivors.cluster.number, epoch: 4))
+    #expect(descriptor.cluster.with(epochID: 0) == ClusterID(Survivors.cluster.number, epoch: 4))
     #expect(descriptor.position == Survivors.position(1, 30))
     #expect(descriptor.stateHash == application.state.stateHash)
     #expect(descriptor.membership.voters == [NodeID(1), NodeID(2)])

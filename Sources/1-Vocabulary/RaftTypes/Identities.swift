@@ -25,18 +25,37 @@ public struct DiskIncarnation: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// Names a cluster and its epoch: drawn when the cluster is created; the epoch grows when an
-/// operator recovers it from a lost quorum or restores a snapshot, so that an old member cannot
-/// rejoin.
+/// Names a cluster and its epoch. The number is random. The epoch grows with each recovery or
+/// restore, so that members from before it are rejected.
 public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
   public let number: UInt64
-  public let epoch: UInt64
+  /// What is stored and sent: the epoch in the low bits, and `epochID` above it.
+  package let epochWord: UInt64
 
-  @inlinable public init(_ number: UInt64, epoch: UInt64) {
+  private static let epochBits: UInt64 = 42
+  package static let lastEpoch: UInt64 = 1 << epochBits - 1
+
+  public init(_ number: UInt64, epoch: UInt64) {
     self.number = number
-    self.epoch = epoch
+    epochWord = epoch
   }
+
+  public var epoch: UInt64 { epochWord & Self.lastEpoch }
+
+  /// Tells apart independent recoveries that arrive at the same epoch. 0 in a new cluster.
+  package var epochID: UInt64 { epochWord >> Self.epochBits }
+
+  /// The same epoch with the low 22 bits of `id` as its ID.
+  package func with(epochID id: UInt64) -> ClusterID {
+    ClusterID(number, epoch: id << Self.epochBits | epoch)
+  }
+
   public var description: String { "\(String(number, radix: 16)).\(epoch)" }
+
+  /// For messages that compare epochs.
+  package var epochText: String {
+    "epoch \(epoch)" + (epochID == 0 ? "" : " (ID \(epochID))")
+  }
 }
 
 /// The leader's clock as it stands in entries: milliseconds since 1970, never falling along the

@@ -106,7 +106,7 @@ public enum MembershipFormat {
   /// The number, then the epoch: 16 bytes.
   public static func write(_ cluster: ClusterID, to writer: inout ByteWriter) {
     writer.write(cluster.number)
-    writer.write(cluster.epoch)
+    writer.write(cluster.epochWord)
   }
 
   /// What `write` wrote; every 16 bytes are some cluster.

@@ -6,7 +6,7 @@ extension ClusterStatus: BinaryCoded {
 
   public func write(to writer: inout ByteWriter) {
     writer.write(cluster.number)
-    writer.write(cluster.epoch)
+    writer.write(cluster.epochWord)
     writer.write(term.number)
     writer.write(optional: leader) { $0.write($1.number) }
     writer.write(revision.number)

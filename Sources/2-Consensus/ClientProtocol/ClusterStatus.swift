@@ -78,6 +78,10 @@ public struct NodeStatus: Hashable, Sendable {
   public var remarks: [String] = []
   /// Whether it has `backup.to`; nil if it does not say.
   public var makesBackups: Bool?
+  /// Nil if it does not say.
+  package var details: NodeDetails?
+  /// The term of the entry at `lastIndex`; only in a node's response about itself.
+  package var lastTerm: Term?
 
   public init(
     id: NodeID, pid: UInt32, clientAddress: String, peerAddress: String, role: Role, term: Term,
@@ -108,6 +112,9 @@ extension NodeStatus {
   package static let diskFullRemark = "has a full disk, and rejects writes while it leads"
   package static let memoryFullRemark = "is at its memory.limit, and rejects puts while it leads"
   package static let diskHungRemark = "has a disk that does not respond; check the storage device"
+
+  /// Begins the remark of a node whose peers do not accept it.
+  package static let rejectedRemark = "is rejected by"
 
   /// Whether it can store log entries.
   package var canStore: Bool {

@@ -78,7 +78,7 @@ extension GuardRequest {
 extension GuardHello {
   func write(to writer: inout ByteWriter) {
     writer.write(cluster.number)
-    writer.write(cluster.epoch)
+    writer.write(cluster.epochWord)
     writer.write(node.number)
     writer.write(lifetimeSeconds)
     writer.write(port)

@@ -14,7 +14,7 @@ package struct LastWord: Sendable {
     var writer = ByteWriter()
     writer.write(raw: Array("quoin last word".utf8)[...])
     writer.write(cluster.number)
-    writer.write(cluster.epoch)
+    writer.write(cluster.epochWord)
     writer.write(node.number)
     frame.write(to: &writer)
     return writer.bytes

@@ -34,7 +34,7 @@ public struct DiskIdentity: Hashable, Sendable {
 
   func write(to writer: inout ByteWriter) {
     writer.write(cluster.number)
-    writer.write(cluster.epoch)
+    writer.write(cluster.epochWord)
     writer.write(node.number)
     writer.write(incarnation.number)
     writer.write(origin.number)

@@ -113,3 +113,20 @@ extension FileSystem {
     }
   }
 }
+
+extension FileSystem {
+  /// Replaces a small file in the root directory, atomically and durably.
+  func replace(_ name: String, with bytes: [UInt8]) throws(LogFault) {
+    let partial = name + ".partial"
+    do throws(FileFault) {
+      try discard(partial)
+      let file = try create(partial)
+      try file.write(bytes[...], at: 0)
+      try file.sync()
+      try rename(partial, to: name)
+      try syncDirectory("")
+    } catch {
+      throw LogFault(error)
+    }
+  }
+}

@@ -48,17 +48,7 @@ public struct MovedMembers: Hashable, Sendable {
   /// Takes the place of what was there; durable when it returns.
   public func write(_ files: some FileSystem) throws(LogFault) {
     let text = places.map { "\($0.id.number) \($0.peerAddress) \($0.clientAddress)\n" }.joined()
-    let partial = OnDiskFormat.addressFile + ".partial"
-    do throws(FileFault) {
-      try files.discard(partial)
-      let file = try files.create(partial)
-      try file.write(Array(text.utf8)[...], at: 0)
-      try file.sync()
-      try files.rename(partial, to: OnDiskFormat.addressFile)
-      try files.syncDirectory("")
-    } catch {
-      throw LogFault(error)
-    }
+    try files.replace(OnDiskFormat.addressFile, with: Array(text.utf8))
   }
 
   /// What it said stands in the membership now.

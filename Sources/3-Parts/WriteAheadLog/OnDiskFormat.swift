@@ -60,6 +60,7 @@ enum OnDiskFormat {
   static let ballotFile = "ballot"
   static let reserveFile = "reserve"
   static let addressFile = "addresses"
+  static let foundingFile = "founding"
   static let lockFile = "lock"
   /// Made by mkfs in the root of ext2 to ext4: a mount point that holds nothing else is empty.
   static let rescueDirectory = "lost+found"

@@ -117,8 +117,10 @@ extension WriteAheadLog {
   private static func refuseData(_ files: Files, orAnything: Bool) throws(LogFault) {
     let names: [String]
     do {
-      names = try files.list("").filter {
-        orAnything
+      let all = try files.list("")
+      // A founder has its certificates already.
+      names = all.filter {
+        orAnything && !all.contains(OnDiskFormat.foundingFile)
           ? ![OnDiskFormat.lockFile, OnDiskFormat.rescueDirectory].contains($0)
           : OnDiskFormat.ownNames.contains($0)
       }

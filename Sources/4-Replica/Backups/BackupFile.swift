@@ -24,7 +24,8 @@ package struct BackupFile: Hashable, Sendable {
 
   /// As `1798000000-3750a029cc471427.1-n2-901-942.log`.
   package var name: String {
-    "\(made)-\(cluster)-n\(node.number)-\(entries.lowerBound)-\(entries.upperBound).\(kind)"
+    "\(made)-\(String(cluster.number, radix: 16)).\(cluster.epochWord)-n\(node.number)-"
+      + "\(entries.lowerBound)-\(entries.upperBound).\(kind)"
   }
 }
 

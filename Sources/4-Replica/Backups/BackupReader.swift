@@ -58,9 +58,9 @@ package struct BackupReader<Files: FileSystem> {
   /// The state at the end of a second; without one, the newest.
   /// - Parameter load: reads a snapshot; nil: it is damaged, and the one before takes its place.
   package func state(at time: LogTime?, load: (_ name: String) -> Store?) throws(Fault) -> State {
-    guard all.allSatisfy({ $0.cluster.number == all[0].cluster.number }) else {
-      throw .severalClusters
-    }
+    let clusters = Set(all.map(\.cluster))
+    guard Set(clusters.map(\.number)).count <= 1, Set(clusters.map(\.epoch)).count == clusters.count
+    else { throw .severalClusters }
     let end = LogTime(milliseconds: time.map { $0.milliseconds / 1000 * 1000 + 999 } ?? .max)
     let snapshots = snapshots()
     guard let oldest = snapshots.first else { throw .empty }

@@ -43,7 +43,7 @@ package struct BackupWriter<Files: FileSystem> {
   /// cluster's state. Earlier epochs do neither.
   package func foreignCluster() throws(FileFault) -> ClusterID? {
     try files.list("").lazy.compactMap { BackupFile(name: $0)?.cluster }.first {
-      $0.number != cluster.number || $0.epoch > cluster.epoch
+      $0.number != cluster.number || $0.epoch >= cluster.epoch && $0 != cluster
     }
   }
 

@@ -129,6 +129,7 @@ package struct Replica: Sendable {
       if !state.rejectingPeers.contains(peer) { state.rejectingPeers.append(peer) }
     case .peerLevel(let peer, let level): members.met(peer, supporting: level)
     case .backupFault(let fault): statuses.backupFault = fault
+    case .details(let details, let remarks): statuses.host = (details, remarks)
     case .copyMet(let id, let address): statuses.copies.met(id, at: address, state.now)
     case .unsent(let frame, let peer): requests.notSent(frame, to: peer, &state)
     case .call(let call, let tag):

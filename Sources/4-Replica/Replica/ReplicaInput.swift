@@ -24,6 +24,8 @@ package enum ReplicaInput: Sendable {
   case copyMet(NodeID, at: String)
   /// Why this node's backups fail; nil: they work again.
   case backupFault(String?)
+  /// What the host adds to this node's status.
+  indirect case details(NodeDetails, remarks: [String])
   /// This frame will certainly not reach its peer.
   case unsent(PeerFrame, to: NodeID)
   /// A client of this node asks; the answer carries the same tag.

@@ -59,6 +59,10 @@ package struct Authority: Sendable {
     return try CertificateFault.naming("cannot sign a certificate") {
       var hosts = hosts
       if case .node = holder, !hosts.contains(Self.clusterName) { hosts.append(Self.clusterName) }
+      // A CA from elsewhere may derive it differently, and OpenSSL finds the issuer by it.
+      let identifier =
+        try certificate.extensions.subjectKeyIdentifier
+        ?? SubjectKeyIdentifier(hash: certificate.publicKey)
       let names = hosts.compactMap(HostName.init).map(\.generalName)
       let signed = try Certificate(
         version: .v3, serialNumber: .init(), publicKey: .init(own.publicKey),
@@ -68,8 +72,7 @@ package struct Authority: Sendable {
           Critical(BasicConstraints.notCertificateAuthority)
           Critical(KeyUsage(digitalSignature: true))
           try ExtendedKeyUsage([.serverAuth, .clientAuth])
-          AuthorityKeyIdentifier(
-            keyIdentifier: SubjectKeyIdentifier(hash: certificate.publicKey).keyIdentifier)
+          AuthorityKeyIdentifier(keyIdentifier: identifier.keyIdentifier)
           if !names.isEmpty { SubjectAlternativeNames(names) }
         }, issuerPrivateKey: .init(key))
       return KeyedCertificate(chain: [signed], key: own)
@@ -83,7 +86,10 @@ package struct Authority: Sendable {
 
   package var end: Date { certificate.notValidAfter }
 
-  var keyText: String { key.pemRepresentation + "\n" }
+  /// False for a certificate that verifiers would not accept as an issuer.
+  package var isCA: Bool { (try? certificate.derBytes).flatMap(TrustedAuthority.init(der:)) != nil }
+
+  package var keyText: String { key.pemRepresentation + "\n" }
 
   /// Its certificate and its private key, in PEM.
   package var exportText: String {

@@ -98,7 +98,7 @@ extension Authority {
     guard let first = try KeyedCertificate.certificates(certificate).first else {
       throw CertificateFault("there is no certificate of an authority")
     }
-    let own = try CertificateFault.naming("the authority's key") {
+    let own = try CertificateFault.naming("the CA's key must be ECDSA P-256") {
       try P256.Signing.PrivateKey(
         pemRepresentation: KeyedCertificate.privateKey(in: key).pemString)
     }

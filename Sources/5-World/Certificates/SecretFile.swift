@@ -4,7 +4,7 @@ internal import Glibc
 package enum SecretFile {
   /// The text of a file; nil when there is none.
   /// - Parameter isSecret: refuses one that others may read.
-  static func read(_ path: String, isSecret: Bool) throws(CertificateFault) -> String? {
+  package static func read(_ path: String, isSecret: Bool) throws(CertificateFault) -> String? {
     let file = open(path, O_RDONLY | O_CLOEXEC)
     guard file >= 0 else {
       if errno == ENOENT { return nil }

@@ -3,9 +3,13 @@
 package enum ConfigurationKey: String, CaseIterable, Sendable {
   case nodeID = "node.id"
   case nodeData = "node.data"
+  case nodeName = "node.name"
   case nodeUser = "node.user"
   case listenClient = "listen.client"
   case listenPeer = "listen.peer"
+  case clusterFounders = "cluster.founders"
+  case clusterSecret = "cluster.secret"
+  case clusterRestore = "cluster.restore"
   case httpNames = "http.names"
   case tlsClients = "tls.clients"
   case tlsMembers = "tls.members"
@@ -48,7 +52,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
 
   /// Whether it may have several values.
   var isList: Bool {
-    [.vipAddress, .addressesNetworks, .httpNames, .historyKeep].contains(self)
+    [.vipAddress, .addressesNetworks, .httpNames, .historyKeep, .clusterFounders].contains(self)
   }
 
   package var variable: String {

@@ -12,6 +12,9 @@ extension Authority {
 }
 
 extension CertificateFolder {
+  /// The `since` of a node that does not know the membership: no running cluster has a later one.
+  package static let unknownMembership = UInt64.max >> 2
+
   /// Issues a new node's certificate, so that it uses TLS from its first start.
   /// - Parameter since: the log index of the current membership.
   package func begin(

@@ -21,6 +21,9 @@ package struct ClusterCreation {
   /// Where a node's data is staged.
   package typealias Staging = Subdirectory<PosixFileSystem>
 
+  /// Begins the name of a node's directory that `kvctl setup --reset` has moved aside.
+  package static let asidePrefix = "old-"
+
   package let directory: String
   package let nodes: [NodeFile]
   /// The CA; nil for plaintext connections.
@@ -131,7 +134,7 @@ package struct ClusterCreation {
     guard full.isEmpty else { return .occupied(full: full, empty: empty) }
     let known = paths.compactMap { FilePath($0).lastComponent?.string }
     let foreign = try LocalCluster.names(in: directory).filter {
-      !known.contains($0) && $0 != NodeDirectory.fileSystemsOwn
+      !known.contains($0) && $0 != NodeDirectory.fileSystemsOwn && !$0.hasPrefix(asidePrefix)
     }
     return foreign.isEmpty ? .free : .foreign(foreign.sorted())
   }

@@ -34,8 +34,7 @@ extension LocalCluster {
       for node in nodes where node.data != path {
         let folder = CertificateFolder(in: node.data)
         guard folder.isMade, let authority = try folder.authority() else { continue }
-        // A cluster that is running knows no later membership than this.
-        return try own.begin(with: authority, for: file, since: .max >> 2)
+        return try own.begin(with: authority, for: file, since: CertificateFolder.unknownMembership)
       }
     } catch let failure as CommandFailure {
       throw failure

@@ -1,5 +1,5 @@
 package import AdminSupport
-internal import BinaryCodec
+package import BinaryCodec
 internal import ClientProtocol
 internal import Credentials
 internal import Glibc
@@ -22,7 +22,7 @@ package struct RootPassword {
   }
 
   /// The command that creates root and enables authentication.
-  static func enablingCommand(_ password: String) throws(CommandFailure) -> Bytes {
+  package static func enablingCommand(_ password: String) throws(CommandFailure) -> Bytes {
     guard let record = PasswordRecord.make(Bytes(password.utf8)) else {
       throw CommandFailure("cannot hash the password of root: that takes 16 MiB of memory")
     }

@@ -50,7 +50,7 @@ package final class EtcdServer {
   /// A restored cluster has another history, which clients must not compare with the old one.
   private(set) lazy var cluster: UInt64 = {
     guard let cluster = node.cluster else { return 0 }
-    return cluster.number &+ (cluster.epoch &- 1) &* 0x9e37_79b9_7f4a_7c15
+    return cluster.number &+ (cluster.epochWord &- 1) &* 0x9e37_79b9_7f4a_7c15
   }()
 
   /// Seconds of silence since a leader was known, while anybody listens.

@@ -9,6 +9,8 @@ package protocol RequestPort: AnyObject {
 
   /// The node as it knows itself, without asking others.
   var condition: NodeCondition { get }
+  /// What a founder tells the other founders, in base64, until it has a cluster.
+  var foundingState: String? { get }
   /// Reads the next bytes of a snapshot file, elsewhere than on the event loop. Exactly one `take`
   /// follows for it, at any later moment on the event loop or before this returns.
   func read(_ wish: SnapshotWish, for taker: any SnapshotTaker)
@@ -23,6 +25,8 @@ package protocol RequestPort: AnyObject {
 }
 
 extension RequestPort {
+  /// It is no founder, or has a cluster.
+  package var foundingState: String? { nil }
   /// Of a node without one.
   package var addressReport: AddressReport { AddressReport() }
   /// Nobody ever claimed it.

@@ -52,7 +52,9 @@ struct Kvctl: AsyncParsableCommand {
         ]),
       CommandGroup(
         name: "Backup and recovery",
-        subcommands: [SnapshotCommand.self, RestoreCommand.self, RecoverCommand.self]),
+        subcommands: [
+          SnapshotCommand.self, RestoreCommand.self, RecoverCommand.self, SiteCommand.self,
+        ]),
       CommandGroup(
         name: "Utility",
         subcommands: [

@@ -42,7 +42,7 @@ extension EndToEnd {
           let left = try await cluster.ctl(
             "member", "add", "2", "--peer", nobody, "--client", cluster.endpoint(2).description)
           #expect(left.code == 1)
-          #expect(left.errors.contains("left again"), "\(left.errors)")
+          #expect(left.errors.contains("was removed"), "\(left.errors)")
           try await writers.progress(by: 20)
         }
         #expect(notes.errors.isEmpty, "\(notes.errors)")

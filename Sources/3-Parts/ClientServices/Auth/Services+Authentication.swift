@@ -116,6 +116,9 @@ extension RequestContext {
 }
 
 extension Credential {
+  /// What the holder of the CA's key presents.
+  package static var rootCertificate: Credential { .certificate("root") }
+
   /// A certificate is also presented to clusters that use TLS without authentication.
   package var isExplicit: Bool { if case .certificate = self { false } else { true } }
 }

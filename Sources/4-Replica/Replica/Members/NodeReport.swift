@@ -14,7 +14,7 @@ struct NodeReport: Hashable, Sendable {
   let votersInStep: [NodeID]?
 
   static let question: Bytes = [1]
-  /// From level 4 on; the answer also has `NodeStatus.makesBackups`.
+  /// From level 4 on; the answer also has `NodeStatus.makesBackups` and `details`.
   static let questionWithBackups: Bytes = [2]
 
   /// The answer to `question`.
@@ -31,7 +31,10 @@ struct NodeReport: Hashable, Sendable {
       writer.write(UInt32(remarks.count))
       for remark in remarks { writer.write(text: remark.clipped(to: Limits.remark)) }
     }
-    if question == Self.questionWithBackups { writer.write(status.makesBackups ?? false) }
+    if question == Self.questionWithBackups {
+      writer.write(status.makesBackups ?? false)
+      status.details?.write(to: &writer)
+    }
     return writer.bytes[...]
   }
 }
@@ -60,6 +63,7 @@ extension NodeReport {
       status.remarks.append(try reader.readText(limit: Limits.remark))
     }
     if reader.remaining > 0 { status.makesBackups = try reader.readBool() }
+    if reader.remaining > 0 { status.details = try NodeDetails(from: &reader) }
     try reader.finish()
     (self.status, votersInStep) = (status, voters)
   }

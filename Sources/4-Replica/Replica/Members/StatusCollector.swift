@@ -16,6 +16,7 @@ struct StatusCollector: Sendable {
   var copies = MemberCopies()
   /// Why this node's backups fail.
   var backupFault: String?
+  var host: (details: NodeDetails, remarks: [String])?
   private var collections = SortedMap<Ticket, Collection>()
 
   var nextDeadline: Instant {
@@ -110,7 +111,8 @@ struct StatusCollector: Sendable {
       snapshotIndex: node.core.snapshot?.position.index ?? .zero, stateHash: node.store.stateHash,
       revision: node.store.revision, keys: UInt64(node.store.statistics.keys),
       diskBytes: node.diskBytes, reachable: true, standing: node.standing(of: id))
-    status.remarks = copies.remarks(of: id, at: node.now)
+    status.details = host?.details
+    status.remarks = (host?.remarks ?? []) + copies.remarks(of: id, at: node.now)
     if let addressProblem { status.remarks.append(addressProblem) }
     if node.diskIsFull { status.remarks.append(NodeStatus.diskFullRemark) }
     if node.diskIsHung, !node.diskIsFull { status.remarks.append(NodeStatus.diskHungRemark) }

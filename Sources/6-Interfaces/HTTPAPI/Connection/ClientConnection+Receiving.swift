@@ -246,7 +246,13 @@ extension ClientConnection {
       return turnAway()
     }
     if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
-    if server.services.requiresAuthentication || request.fields.credential != nil {
+    if request.route === NodeRoutes.status, request.fields.credential == nil,
+      certificate == .rootCertificate
+    {
+      // Founding and recovery ask nodes that have no leader, and so cannot look up users.
+      request.credential = .rootCertificate
+      carryOut(request)
+    } else if server.services.requiresAuthentication || request.fields.credential != nil {
       authenticate(request)
     } else {
       carryOut(request)

@@ -29,6 +29,8 @@ extension JSONWriter {
     member("disk_bytes", node.diskBytes)
     member("reachable", node.reachable)
     if let makesBackups = node.makesBackups { member("backups", makesBackups) }
+    if let term = node.lastTerm { member("last_term", term.number) }
+    if let details = node.details { writeMembers(of: details) }
     name("remarks")
     beginArray()
     for remark in node.remarks { value(remark) }
@@ -36,9 +38,27 @@ extension JSONWriter {
     endObject()
   }
 
+  private mutating func writeMembers(of details: NodeDetails) {
+    member("host", details.host)
+    member("version", details.version)
+    member("uptime_seconds", details.uptimeSeconds)
+    if let age = details.backupAgeSeconds { member("backup_age_seconds", age) }
+    if let left = details.certificateSecondsLeft { member("certificate_seconds_left", left) }
+    guard let lag = details.lagMilliseconds else { return }
+    name("lag_seconds")
+    value(Double(lag) / 1000)
+  }
+
+  /// The members `cluster` and, after a recovery, `epoch_id`.
+  mutating func writeMembers(of cluster: ClusterID?) {
+    name("cluster")
+    if let cluster { value(cluster.description) } else { null() }
+    if let id = cluster?.epochID, id != 0 { member("epoch_id", id) }
+  }
+
   mutating func write(_ status: ClusterStatus) {
     beginObject()
-    member("cluster", status.cluster.description)
+    writeMembers(of: status.cluster)
     member("term", status.term.number)
     member("leader", status.leader)
     member("revision", status.revision.number)

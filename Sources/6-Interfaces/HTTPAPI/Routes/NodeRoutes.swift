@@ -5,13 +5,17 @@ internal import RaftTypes
 
 /// This node alone, without asking the cluster.
 enum NodeRoutes {
+  // Answered at once, so any timeout is met.
+  static let status = Route(
+    .get, "/v1/status", "returns this node's role, indexes, lag, disk and checks", [.timeout]
+  ) { request, server, response in
+    // A proposal contains the hash of root's password.
+    let founding = request.credential == .rootCertificate ? server.port.foundingState : nil
+    response.json.write(server.port.condition, founding: founding)
+  }
+
   static let all = [
-    // Answered at once, so any timeout is met.
-    Route(.get, "/v1/status", "returns this node's role, indexes, lag, disk and checks", [.timeout])
-    {
-      _, server, response in
-      response.json.write(server.port.condition)
-    },
+    status,
     Route(
       .get, "/livez", "liveness probe: 200 while the process is working", [.verbose],
       for: .anonymous
@@ -117,7 +121,7 @@ extension Response {
 }
 
 extension JSONWriter {
-  fileprivate mutating func write(_ condition: NodeCondition) {
+  fileprivate mutating func write(_ condition: NodeCondition, founding: String?) {
     beginObject()
     member("alive", condition.isAlive)
     member("ready", condition.isReady)
@@ -132,8 +136,8 @@ extension JSONWriter {
     }
     member("disk", condition.disk.description)
     member("oldest_revision", condition.oldestRevision.number)
-    name("cluster")
-    if let cluster = condition.cluster { value(cluster.description) } else { null() }
+    writeMembers(of: condition.cluster)
+    if let founding { member("founding", founding) }
     member("empty", condition.cluster == nil)
     let status = condition.status
     member("lag", UInt64(condition.lag))

@@ -48,16 +48,18 @@ extension KeyValueClient {
     return true
   }
 
-  /// Whether the first endpoint responds and knows no leader. This needs no credentials, which a
-  /// node that has restarted cannot verify until it has a leader.
-  package func isLeaderless() async -> Bool {
+  /// Why the first endpoint knows no leader; nil if it knows one or does not respond. This needs no
+  /// credentials, which a node that has restarted cannot verify until it has a leader.
+  package func reasonForNoLeader() async -> String? {
     guard let endpoint = configuration.endpoints.first,
       let connection = try? await pool.lease(endpoint, connectTimeout: configuration.deadline)
-    else { return false }
+    else { return nil }
     defer { connection.close() }
     let reply = try? await connection.exchange(
-      HTTPRequest(.get, "/readyz/leader"), timeout: TimeAmount(configuration.deadline))
-    return reply?.status == 503
+      HTTPRequest(.get, "/readyz/leader?verbose"), timeout: TimeAmount(configuration.deadline))
+    guard let reply, reply.status == 503 else { return nil }
+    let line = String(decoding: reply.body.prefix(1000), as: UTF8.self).prefix { $0 != "\n" }
+    return String(line.trimmingPrefix("[-] leader").trimmingPrefix(": "))
   }
 
   /// Whether the node requires authentication and is ready to serve.

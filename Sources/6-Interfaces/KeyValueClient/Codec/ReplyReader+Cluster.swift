@@ -8,9 +8,11 @@ extension ReplyReader {
     var status = ClusterStatus(
       cluster: ClusterID(0, epoch: 0), term: .zero, leader: nil, revision: Revision(0), vip: nil,
       nodes: [], canLose: 0, newestLevel: .first)
+    var epochID: UInt64?
     try members(&scanner) { name, scanner throws(JSONFault) in
       switch name {
       case "cluster": status.cluster = try clusterID(&scanner)
+      case "epoch_id": epochID = try scanner.readUInt64()
       case "term": status.term = Term(try scanner.readUInt64())
       case "leader": status.leader = try optionalNode(&scanner)
       case "revision": status.revision = Revision(try scanner.readUInt64())
@@ -30,6 +32,7 @@ extension ReplyReader {
       }
       return true
     }
+    if let epochID { status.cluster = status.cluster.with(epochID: epochID) }
     status.nodes.sort { $0.id < $1.id }
     return status
   }
@@ -96,14 +99,33 @@ extension ReplyReader {
       case "disk_bytes": node.diskBytes = try scanner.readUInt64()
       case "reachable": node.reachable = try scanner.readBool()
       case "backups": node.makesBackups = try scanner.readBool()
+      case "last_term": node.lastTerm = Term(try scanner.readUInt64())
       case "remarks":
         try scanner.beginArray()
         while try scanner.nextElement() { node.remarks.append(try scanner.readString()) }
-      default: return false
+      default: return try detail(name, into: &node.details, &scanner)
       }
       return true
     }
     return node
+  }
+
+  private static func detail(
+    _ name: String, into found: inout NodeDetails?, _ scanner: inout JSONScanner
+  ) throws(JSONFault) -> Bool {
+    var details = found ?? NodeDetails()
+    switch name {
+    case "host": details.host = try scanner.readString()
+    case "version": details.version = try scanner.readString()
+    case "uptime_seconds": details.uptimeSeconds = try scanner.readUInt64()
+    case "backup_age_seconds": details.backupAgeSeconds = try scanner.readUInt64()
+    case "certificate_seconds_left": details.certificateSecondsLeft = try scanner.readUInt64()
+    case "lag_seconds":
+      details.lagMilliseconds = UInt64(exactly: (try scanner.readDouble() * 1000).rounded())
+    default: return false
+    }
+    found = details
+    return true
   }
 
   private static func hexadecimal(_ scanner: inout JSONScanner) throws(JSONFault) -> UInt64 {

@@ -59,10 +59,17 @@ extension ReplyReader {
     var status: NodeStatus?
     var disk: DiskIncarnation?
     var cluster: ClusterID?
-    var oldest: UInt64?
+    var (oldest, epochID): (UInt64?, UInt64?)
+    var founding: ArraySlice<UInt8>?
+    var hasLeader = false
     try members(&scanner) { name, scanner throws(JSONFault) in
       switch name {
       case "oldest_revision": oldest = try scanner.readUInt64()
+      case "epoch_id": epochID = try scanner.readUInt64()
+      case "founding": founding = try scanner.readBase64()
+      case "leader":
+        hasLeader = try !scanner.readNull()
+        return !hasLeader
       case "node": status = try node(&scanner)
       case "disk": disk = try incarnation(&scanner)
       case "cluster": cluster = try scanner.readNull() ? nil : try clusterID(&scanner)
@@ -71,10 +78,13 @@ extension ReplyReader {
       return true
     }
     let known = try required(status, "node")
-    return NodeAnswer(
-      id: known.id, disk: try required(disk, "disk"), cluster: cluster,
-      peerAddress: known.peerAddress, pid: known.pid,
-      oldestRevision: oldest.map { Revision($0) })
+    var answer = NodeAnswer(
+      id: known.id, disk: try required(disk, "disk"),
+      cluster: epochID.flatMap { cluster?.with(epochID: $0) } ?? cluster,
+      peerAddress: known.peerAddress, pid: known.pid, oldestRevision: oldest.map { Revision($0) })
+    answer.lastEntry = known.lastTerm.map { LogPosition(term: $0, index: known.lastIndex) }
+    (answer.founding, answer.hasLeader) = (founding, hasLeader)
+    return answer
   }
 
   private static func incarnation(

@@ -19,12 +19,21 @@ extension KeyValueClient {
   public func addMember(
     _ node: NodeAnswer, peerAddress: String, clientAddress: String, as aim: MemberAim = .voter
   ) async throws(ClientError) -> MembershipAnswer {
+    let place = MemberPlace(id: node.id, peerAddress: peerAddress, clientAddress: clientAddress)
+    return try await addMember(place, on: node.disk, as: aim)
+  }
+
+  /// The same for a node that adds itself.
+  @discardableResult
+  package func addMember(
+    _ place: MemberPlace, on disk: DiskIncarnation, as aim: MemberAim
+  ) async throws(ClientError) -> MembershipAnswer {
     var writer = JSONWriter()
     writer.beginObject()
-    writer.member("id", node.id.number)
-    writer.member("peer", peerAddress)
-    writer.member("client", clientAddress)
-    writer.member("disk", node.disk.description)
+    writer.member("id", place.id.number)
+    writer.member("peer", place.peerAddress)
+    writer.member("client", place.clientAddress)
+    writer.member("disk", disk.description)
     switch aim {
     case .voter: break
     case .learner: writer.member("learner", true)

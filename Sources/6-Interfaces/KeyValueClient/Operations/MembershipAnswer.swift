@@ -44,6 +44,11 @@ public struct NodeAnswer: Hashable, Sendable {
   public let pid: UInt32
   /// The oldest revision that it can read; nil: it does not say, which older versions do not.
   public var oldestRevision: Revision?
+  /// The end of its log; nil if it does not say.
+  package var lastEntry: LogPosition?
+  package var hasLeader = false
+  /// A founder's encoded state, if it has no cluster yet and the caller has root's certificate.
+  package var founding: ArraySlice<UInt8>?
 }
 
 /// What a new member is to become.

@@ -64,6 +64,12 @@ package final class ClientCertificates: Sendable {
     }
   }
 
+  /// Root's, from the CA itself.
+  package convenience init(rootOf authority: Authority) throws {
+    let trusted = try TrustedAuthority(authority).text
+    self.init(try Self.root(by: authority, trusting: trusted, at: Date()))
+  }
+
   /// While files are missing or only half replaced, the last usable ones stay in use.
   func current(at now: Date = Date()) -> ClientEncryption {
     latest.withLock { latest in
@@ -82,8 +88,14 @@ package final class ClientCertificates: Sendable {
 
   private static func issue(from folder: CertificateFolder, at now: Date) throws -> ClientEncryption
   {
-    var found = ClientEncryption(clusterCA: try Dialing.text(folder.authorityFile))
-    if let authority = try? folder.authority() {
+    try root(by: try? folder.authority(), trusting: Dialing.text(folder.authorityFile), at: now)
+  }
+
+  private static func root(
+    by authority: Authority?, trusting trusted: String, at now: Date
+  ) throws -> ClientEncryption {
+    var found = ClientEncryption(clusterCA: trusted)
+    if let authority {
       let root = try authority.issue(to: .user("root"), at: now, life: Limits.certificateLifetime)
       found.certificate = try root.chainText
       found.key = root.keyText

@@ -52,8 +52,8 @@ package struct Admission {
     }
     guard let own = found.cluster, own != cluster else { return nil }
     return own.number == cluster.number
-      ? "node \(wanted.number) holds data of epoch \(own.epoch) of this cluster, from before a "
-        + "recovery: stop it, delete its data, start it again"
+      ? "node \(wanted.number) holds data of \(own.epochText), and this cluster is in "
+        + "\(cluster.epochText): stop it, delete its data, start it again"
       : "node \(wanted.number) holds data of another cluster (\(own)): nothing was changed"
   }
 }

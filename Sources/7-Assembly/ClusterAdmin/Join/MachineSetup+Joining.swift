@@ -3,6 +3,7 @@ package import Certificates
 package import ClientProtocol
 internal import ClusterBootstrap
 internal import FoundationEssentials
+internal import Glibc
 package import KeyValueClient
 internal import NetworkTypes
 internal import NodeConfig
@@ -26,8 +27,8 @@ extension MachineSetup {
     if let existing {
       guard try existing.folder.authority()?.fingerprint == token.fingerprint else {
         throw CommandFailure(
-          "\(existing.data) has the data of a cluster with another CA: stop the service and move "
-            + "it away; the token was not used")
+          "\(existing.data) has the data of a cluster with another CA: add --reset to move it "
+            + "aside; the token was not used")
       }
       try Dialing.encrypt(asNodeWillIn: existing.data)
       return try await join(existing.id, through: Dialing.client(issuer, within: timeout), as: aim)
@@ -56,6 +57,31 @@ extension MachineSetup {
     }
     let next = (membership.members.map(\.id.number).max() ?? 0) + 1
     return try await join(existing?.id ?? ownID(in: membership) ?? next, through: cluster, as: aim)
+  }
+
+  /// Stops the node and moves its data aside, unless it is a member of the cluster at `member`.
+  package func reset(toJoin member: Endpoint, with token: JoinToken?) async throws {
+    guard let existing else { return }
+    if let token, try existing.folder.authority()?.fingerprint != token.fingerprint {
+      _ = try await Enrollment.verifyIssuer(of: token)
+    } else {
+      try Dialing.encrypt(asNodeWillIn: existing.data)
+      let status = try await statusWithLeader(of: Dialing.client(member, within: timeout))
+      let isMember = status.nodes.contains {
+        $0.id.number == existing.id && $0.standing != .stranger
+      }
+      guard existing.cluster != status.cluster || !isMember else { return }
+    }
+    if ServiceManager.isPresent { try await ServiceManager.stop() }
+    let lock = try StoppedNodes.lock(existing.data)
+    defer { withExtendedLifetime(lock) {} }
+    let aside = "\(directory)/\(ClusterCreation.asidePrefix)n\(existing.id)-\(time(nil))"
+    guard rename(existing.data, aside) == 0 else {
+      throw CommandFailure(
+        "cannot move \(existing.data) aside (\(String(cString: strerror(errno)))): empty it "
+          + "yourself, and repeat the command")
+    }
+    monitor.warn("the old data is in \(aside); delete it when you no longer need it")
   }
 
   private var timeout: Duration { .seconds(10) }
@@ -87,8 +113,8 @@ extension MachineSetup {
         ? "a member that was removed"
         : existing.cluster.number == status.cluster.number ? "another epoch" : "another cluster"
       throw CommandFailure(
-        "\(existing.data) has the data of \(owner): stop the service, delete that directory, and "
-          + "repeat the command; nothing was changed")
+        "\(existing.data) has the data of \(owner): add --reset to move it aside; nothing was "
+          + "changed")
     }
     let hasMoved = member.map { $0.peerAddress != "\(peer)" || $0.clientAddress != "\(client)" }
     if let member, hasMoved == true, status.nodes.contains(where: { $0.id == node && $0.reachable })

@@ -63,7 +63,7 @@ package struct MemberArrival {
     switch goal {
     case .voter: "node \(node.number) is a voter now"
     case .learner: "node \(node.number) is a learner now"
-    case .stranger: "node \(node.number) is no member any more: its process may be stopped"
+    case .stranger: "node \(node.number) is no longer a member; stop its process"
     case .joining, .leaving: "node \(node.number) is \(goal.rawValue)"
     }
   }
@@ -79,7 +79,8 @@ package struct MemberArrival {
 
   private static func departure(of node: NodeID) -> CommandFailure {
     CommandFailure(
-      "node \(node.number) left again: the leader did not reach it, or it did not keep up with the "
-        + "writes; check that it runs and that no firewall blocks its peer port, then add it again")
+      "node \(node.number) was removed: the leader could not reach it, or it did not keep up "
+        + "with the writes; check that it runs and that no firewall blocks its peer port, "
+        + "then add it again")
   }
 }

@@ -1,4 +1,5 @@
 internal import Glibc
+internal import NetworkTypes
 internal import NodeConfig
 internal import SystemPackage
 
@@ -13,6 +14,14 @@ package enum InstalledNode {
     (try? ConfigurationFile(path: configuration)).flatMap(NodeFile.init)
   }
 
+  /// The same for a replica in a container, whose file has no ID and listens on all addresses.
+  static func findReplica() -> (data: String, client: HostPort)? {
+    guard let file = try? ConfigurationFile(path: configuration), file[.nodeID] == nil,
+      let data = file[.nodeData], let client = file[.listenClient].flatMap(HostPort.init(setting:))
+    else { return nil }
+    return (data, HostPort(host: "127.0.0.1", port: client.port))
+  }
+
   /// Whether there is one, and this user may not read its data.
   package static var isOutOfReach: Bool {
     find()?.data.map { access($0, R_OK | X_OK) != 0 && errno == EACCES } ?? false
@@ -20,6 +29,6 @@ package enum InstalledNode {
 
   /// The parent of its data directory.
   package static var directory: String? {
-    find()?.data.map { FilePath($0).removingLastComponent().string }
+    (find()?.data ?? findReplica()?.data).map { FilePath($0).removingLastComponent().string }
   }
 }

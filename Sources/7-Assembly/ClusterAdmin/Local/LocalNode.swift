@@ -3,6 +3,7 @@ package import Certificates
 internal import ClusterBootstrap
 internal import Glibc
 package import KeyValueClient
+internal import NetworkTypes
 internal import NodeConfig
 internal import PosixStorage
 internal import RaftTypes
@@ -24,7 +25,9 @@ package struct LocalNode {
   package static func all(in directory: String) throws(CommandFailure) -> [LocalNode] {
     let absolute = try Paths.absolute(directory)
     let known = try LocalCluster(directory: absolute).nodes
-    let places = try LocalCluster.dataDirectories(absolute)
+    let replica = InstalledNode.directory == absolute ? InstalledNode.findReplica() : nil
+    let places =
+      if let replica { [replica.data] } else { try LocalCluster.dataDirectories(absolute) }
     for place in places where access(place + "/identity", R_OK) != 0 && errno == EACCES {
       throw CommandFailure("cannot read \(place): permission denied; run as root")
     }
@@ -36,7 +39,8 @@ package struct LocalNode {
       let isInstalled = installed?.data == place
       let file = isInstalled ? installed : known.first { $0.file.id == id }?.file
       return LocalNode(
-        id: id, data: place, cluster: identity.cluster, client: file.map { Endpoint($0.client) },
+        id: id, data: place, cluster: identity.cluster,
+        client: (replica?.client ?? file?.client).map { Endpoint($0) },
         isInstalled: isInstalled)
     }
   }

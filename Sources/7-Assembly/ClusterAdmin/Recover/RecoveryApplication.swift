@@ -1,5 +1,5 @@
 package import AdminSupport
-internal import BinaryCodec
+internal import ClusterBootstrap
 internal import Determinism
 internal import Glibc
 package import KeyValueStore
@@ -46,8 +46,8 @@ package struct RecoveryApplication {
     }
     return SnapshotDescriptor(
       position: plan.kept, logTime: state.appliedTime,
-      membership: Membership(voters: members), cluster: plan.nextCluster,
-      stateHash: state.stateHash)
+      membership: Membership(voters: members),
+      cluster: plan.nextCluster.with(epochID: random.next()), stateHash: state.stateHash)
   }
 
   /// Prepares the new data of every survivor, and then exchanges it for the old. May be repeated.
@@ -71,15 +71,10 @@ package struct RecoveryApplication {
     }
     let identity = DiskIdentity(
       cluster: descriptor.cluster, node: copy.node, incarnation: member.incarnation)
-    let view = state.view()
     do throws(LogFault) {
       let change = EpochChange(
         PosixFileSystem(root: copy.directory), epoch: descriptor.cluster.epoch)
-      let place = try change.prepare()
-      try WriteAheadLog.format(place, identity, from: descriptor, options) {
-        writer throws(LogFault) in
-        for chunk in SnapshotEncoder(view) { try writer.append(chunk[...]) }
-      }
+      try state.format(try change.prepare(), identity, descriptor, options)
     } catch {
       if case .alreadyFormatted(let found) = error {
         throw CommandFailure(

@@ -147,6 +147,11 @@ extension RecoveryPlan {
         "\(old.directory) is of an earlier epoch of the cluster, from before a recovery: leave it "
           + "out; wipe it and add the node again once the cluster serves")
     }
+    guard ours == theirs else {
+      throw CommandFailure(
+        "\(other.directory) and \(copy.directory) come from two independent recoveries: name the "
+          + "directories of one")
+    }
     guard copy.node != other.node else {
       throw CommandFailure(
         "\(other.directory) and \(copy.directory) are both of node \(copy.node.number): name one")

@@ -1,4 +1,5 @@
 package import AdminSupport
+internal import ClusterBootstrap
 package import KeyValueStore
 internal import PosixStorage
 internal import Replica
@@ -25,19 +26,6 @@ package struct ReplayedState {
         file.path, on: PosixFileSystem(root: directory, access: .readOnly))
     } catch {
       throw CommandFailure("\(directory)/\(file.path) cannot be loaded: \(error.sentence)")
-    }
-  }
-}
-
-extension SnapshotLoading.Fault {
-  /// For people.
-  var sentence: String {
-    switch self {
-    case .file(let fault): "\(fault)"
-    case .content(.hashMismatch(let expected, let actual)):
-      "its state has the hash \(String(actual, radix: 16)), it names "
-        + "\(String(expected, radix: 16)): this is not the state that the cluster had"
-    case .content(let fault): "it is no snapshot of a store: \(fault)"
     }
   }
 }

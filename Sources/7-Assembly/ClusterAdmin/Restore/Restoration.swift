@@ -1,7 +1,5 @@
 package import AdminSupport
-internal import Backups
-internal import ClusterBootstrap
-internal import FoundationEssentials
+package import ClusterBootstrap
 package import KeyValueClient
 package import KeyValueStore
 internal import NodeConfig
@@ -34,31 +32,15 @@ package struct Restoration {
   }
 
   /// A cluster of one node, from a backup directory or a snapshot file.
-  ///
-  /// Its epoch is the time in milliseconds. A backup does not know which epochs came after it, and
-  /// two independent restores must not take each other's nodes for their own.
   package init(
     from path: String, at time: LogTime?, peer: Endpoint, client: Endpoint,
     monitor: any ProgressMonitor
   ) async throws {
-    let (store, snapshot): (Store, SnapshotDescriptor)
-    if FileKind.of(path) == .directory {
-      let state = try await BackupDirectory(path, at: time, monitor: monitor)
-        .state(overwritesKeys: false)
-      (store, snapshot) = (state.store, state.descriptor)
-    } else {
-      let source = try SnapshotSource(path, monitor: monitor)
-      guard time == nil else {
-        throw CommandFailure("--at needs a backup directory, not a snapshot", status: .usage)
-      }
-      do throws(LogFault) { (store, snapshot) = (try source.load(), source.descriptor) } catch {
-        throw SnapshotSource.failure(error, path)
-      }
-    }
+    let source = try await BackedUpState(from: path, at: time, monitor: monitor)
     let id = try RestoreID.validOrNew(nil)
-    let epoch = max(snapshot.cluster.epoch + 1, UInt64(Date().timeIntervalSince1970 * 1000))
     let members = try MemberList("1=\(peer)/\(client)")
-    self.init(store, try RestorePlan(snapshot, members, id, as: .later(epoch: epoch)), id)
+    let plan = try RestorePlan(source.descriptor, members, id, as: .later(epoch: source.nextEpoch))
+    self.init(source.store, plan, id)
   }
 
   /// Makes `directory` the one of `node`. Throws, having changed nothing, when it holds anything.
@@ -105,9 +87,7 @@ package struct Restoration {
       preconditionFailure("Restoration: node \(node) is not among the members")
     }
     do throws(LogFault) {
-      try WriteAheadLog.format(files, identity, from: descriptor) { writer throws(LogFault) in
-        for chunk in SnapshotEncoder(state.view()) { try writer.append(chunk[...]) }
-      }
+      try state.format(files, identity, descriptor)
     } catch {
       switch error {
       case .alreadyFormatted(let found):

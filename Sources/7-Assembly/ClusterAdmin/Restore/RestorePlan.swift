@@ -39,7 +39,10 @@ package struct RestorePlan: Equatable {
           "--epoch \(next): the snapshot is of epoch \(old.epoch), the restored cluster needs a "
             + "later one, or its old members could join it", status: .usage)
       }
-      cluster = ClusterID(old.number, epoch: next)
+      guard next <= ClusterID.lastEpoch else {
+        throw CommandFailure("--epoch must be at most \(ClusterID.lastEpoch)", status: .usage)
+      }
+      cluster = ClusterID(old.number, epoch: next).with(epochID: mixture.drawn(for: 0))
     case .new:
       cluster = ClusterID(mixture.drawn(for: 0), epoch: 1)
     }

@@ -1,6 +1,7 @@
 package import AdminSupport
 internal import BinaryCodec
 package import ClientProtocol
+internal import ClusterBootstrap
 internal import Glibc
 package import KeyValueStore
 internal import PosixStorage

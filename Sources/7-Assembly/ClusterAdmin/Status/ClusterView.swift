@@ -71,8 +71,11 @@ extension ClusterView {
     guard let view = ClusterView(answers) else {
       for (endpoint, result) in zip(endpoints, results) {
         guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
-          await Dialing.client(endpoint, within: timeout).isLeaderless()
+          let reason = await Dialing.client(endpoint, within: timeout).reasonForNoLeader()
         else { continue }
+        guard !reason.contains(NodeStatus.rejectedRemark) else {
+          throw CommandFailure("no quorum at \(endpoint): \(reason)", status: .unavailable)
+        }
         throw CommandFailure(
           "no quorum: the node at \(endpoint) is running, but cannot reach a majority of the "
             + "voters. Start them, or see kvctl recover if their disks are lost",

@@ -1,3 +1,5 @@
+import Certificates
+import ClusterBootstrap
 import EtcdAPI
 package import HTTPAPI
 import Logging
@@ -14,6 +16,8 @@ package struct NodeConfiguration: Sendable {
   let data: String
   let client: Endpoint
   let peer: Endpoint
+  /// Nil: an operator creates the cluster and adds this node.
+  let replicas: ReplicaSet?
   /// Under which names clients may ask.
   let names: HostNames
   /// The user to become, when started as root; nil: it stays who it is.
@@ -47,7 +51,8 @@ package struct NodeConfiguration: Sendable {
   }
 
   init(_ values: ConfigurationValues) throws(ConfigurationFault) {
-    let number = try values.required(.nodeID)
+    replicas = try ReplicaSet(values)
+    let number = if let replicas { "\(replicas.id.number)" } else { try values.required(.nodeID) }
     guard let id = UInt64(number), id > 0 else {
       throw .unusable(.nodeID, number, "a whole number from 1, unique in the cluster")
     }
@@ -56,14 +61,15 @@ package struct NodeConfiguration: Sendable {
       of: self.id, named: values[.nodeData], in: values.fileLocatingData)
     client = try values.endpoint(.listenClient)
     peer = try values.endpoint(.listenPeer)
-    names = try Self.names(values, beside: client)
+    let ownNames = replicas.map { [$0.host] } ?? []
+    names = try Self.names(values, beside: [client.host] + ownNames)
     user = values[.nodeUser]
     consensus = try Self.profile(values).with(leaseReads: Self.leaseReads(values))
     virtualAddress = try VirtualAddress(values, beside: client)
     services = try ServiceSettings(values)
     security = try SecuritySettings(
       values, node: self.id.number, data: data,
-      hosts: Self.hosts(client, peer, virtualAddress, values.list(.httpNames) ?? []))
+      hosts: Self.hosts(client, peer, virtualAddress, ownNames + (values.list(.httpNames) ?? [])))
     history = try Self.history(values)
     memory = try values[.memoryLimit].map { text throws(ConfigurationFault) in
       guard let limit = MemoryLimit(text) else {
@@ -94,8 +100,20 @@ package struct NodeConfiguration: Sendable {
     }
   }
 
+  /// Where others reach this node, as far as the configuration says.
+  var advertised: MemberPlace {
+    replicas?.own ?? MemberPlace(id: id, peerAddress: "\(peer)", clientAddress: "\(client)")
+  }
+
   /// Checks what a start would check before it opens the log, and changes nothing.
   package func check() throws {
+    if let secret = replicas?.secret {
+      _ = try StartFault.naming("cluster.secret") {
+        try (secret.authority(), secret.rootPassword())
+      }
+      // Its certificates come with the first start.
+      guard security.wishes.folder.isMade else { return }
+    }
     try StartFault.naming("TLS") { try security.check() }
   }
 
@@ -118,13 +136,13 @@ package struct NodeConfiguration: Sendable {
   }
 
   private static func names(
-    _ values: ConfigurationValues, beside client: Endpoint
+    _ values: ConfigurationValues, beside own: [String]
   ) throws(ConfigurationFault) -> HostNames {
     let names = values.list(.httpNames)
     for name in names ?? [] where name.isEmpty || name.contains(where: { ":/ ".contains($0) }) {
       throw .unusable(.httpNames, name, "names of hosts without a port, such as kv.example.com")
     }
-    return HostNames((names ?? []) + [client.host], holdOnNetworks: names != nil)
+    return HostNames((names ?? []) + own, holdOnNetworks: names != nil)
   }
 
   private static func leaseReads(_ values: ConfigurationValues) throws(ConfigurationFault) -> Bool {

@@ -1,5 +1,6 @@
 import ClientProtocol
 internal import ClientServices
+import Determinism
 import HTTPAPI
 import KeyValueStore
 import NodeRuntime
@@ -39,6 +40,12 @@ extension ClientGateway {
     page.gauge(
       "quoin_watches", "Open watches and long polls.",
       Double(max(port.subscriptionCount, loop.replica.watchCount)))
+    if let lag = reporter?.lag.current {
+      page.gauge(
+        "quoin_learner_lag_seconds",
+        "Age of the oldest acknowledged write that this node may lack. Learners only.",
+        Double(lag.milliseconds) / 1000)
+    }
     write(loop.replica, to: &page)
     writeEtcdMetrics(to: &page)
   }

@@ -28,6 +28,7 @@ final class ClientGateway: RequestPort {
   /// Nil: this node makes none.
   var backups: NodeBackups?
   var security: NodeSecurity?
+  var reporter: StatusReporter?
   weak var services: Services?
   weak var etcd: EtcdServer?
   /// Prepares large responses.
@@ -62,7 +63,8 @@ final class ClientGateway: RequestPort {
     guard let replica = replica?.replica else {
       preconditionFailure("ClientGateway: asked before the node was built")
     }
-    let status = replica.ownStatus
+    var status = replica.ownStatus
+    status.lastTerm = replica.state.core.log.last.term
     let hasLeader = replica.state.core.leader != nil
     let lag = replica.lag
     let lack =
@@ -83,7 +85,10 @@ final class ClientGateway: RequestPort {
         membership(of: replica),
         .init(
           name: "leader", isPassed: hasLeader,
-          detail: hasLeader ? "" : "no leader is known: is a majority of the voters running?"),
+          detail: hasLeader
+            ? ""
+            : reporter?.rejection.map { "this node \($0)" }
+              ?? "no leader is known: is a majority of the voters running?"),
         .init(name: "caught_up", isPassed: lack.isEmpty, detail: lack),
         .init(
           name: "state", isPassed: replica.state.core.stateIsSound,

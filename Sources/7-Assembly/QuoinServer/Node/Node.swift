@@ -113,6 +113,7 @@ final class Node: RunningNode {
   private func wire(_ disk: RecoveredDisk) {
     gateway.snapshots = snapshots
     gateway.security = security
+    gateway.reporter = StatusReporter(gateway, on: loop)
     security.memberHosts = { [weak replica, id = configuration.id] in
       let own = replica?.replica.state.core.membership?.members[id]
       return own.flatMap { Endpoint($0.clientAddress) }.map { [$0.host] } ?? []
@@ -150,6 +151,7 @@ final class Node: RunningNode {
       self.gateway.backups?.tick()
       self.snapshots.startScrubbing()
       self.relocation?.start()
+      self.gateway.reporter?.start()
       self.log.notice(
         "serves clients at \(self.configuration.client), members at \(self.configuration.peer)")
     }.nonisolated()
@@ -186,6 +188,7 @@ final class Node: RunningNode {
   func close() -> EventLoopFuture<Void> {
     nextLook?.cancel()
     relocation?.stop()
+    gateway.reporter?.stop()
     let released = address.stop()
     etcd.drain()
     authentication.stop()
@@ -233,6 +236,7 @@ extension Node: PeerHubDelegate {
     services?.heirsChanged(heirs)
   }
   func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {
+    gateway.reporter?.rejections[peer] = nil
     log.info("is connected to node \(peer.number)")
   }
   func peerHub(
@@ -251,6 +255,7 @@ extension Node: PeerHubDelegate {
     replica.offer(.linkLost(peer, loss))
   }
   func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: LinkFailure) {
+    gateway.reporter?.note(failure, of: peer)
     switch failure {
     case .refused(.unknownMember(configuration.id)):
       replica.offer(.rejected(by: peer))
@@ -293,8 +298,8 @@ extension ReplicaSettings {
     self.init(
       id: identity.node, incarnation: identity.incarnation, cluster: identity.cluster,
       consensus: configuration.consensus, pid: UInt32(getpid()),
-      clientAddress: configuration.client.description,
-      peerAddress: configuration.peer.description,
+      clientAddress: configuration.advertised.clientAddress,
+      peerAddress: configuration.advertised.peerAddress,
       virtualAddress: configuration.virtualAddress.text)
     history = configuration.history
     addressTerms = configuration.virtualAddress.terms(configuration.consensus)

@@ -1,4 +1,5 @@
 import CProcess
+import ClusterBootstrap
 import Determinism
 import Glibc
 import HTTPAPI
@@ -23,12 +24,14 @@ final class NodeService: Sendable {
     /// The node that is serving, and how it will end.
     var current: (node: NIOLoopBound<any RunningNode>, ending: EventLoopFuture<NodeEnding>)?
     var isStopRequested = false
+    var identity: (disk: DiskIncarnation, cluster: ClusterID?)?
   }
 
   let loop: any EventLoop
   private let configuration: NodeConfiguration
   private let log: Logger
   private let files: PosixFileSystem
+  private let bootstrap: Bootstrap?
   private let group: MultiThreadedEventLoopGroup
   private let workers = WorkerGroup()
   /// The process exits with the node, so threads are not waited for: the exit ends them sooner.
@@ -47,6 +50,7 @@ final class NodeService: Sendable {
     self.log = log
     self.ownsProcess = ownsProcess
     files = PosixFileSystem(root: configuration.data)
+    bootstrap = configuration.replicas.map { [files] in Bootstrap($0, files, log: log) }
     loop = group.next()
   }
 
@@ -62,6 +66,8 @@ final class NodeService: Sendable {
       throw error
     }
     return Task {
+      let enrollment = Task { await bootstrap?.enroll { state.withLockedValue(\.identity) } }
+      defer { enrollment.cancel() }
       do {
         while true {
           let ending = try await waitForEnding()
@@ -90,6 +96,7 @@ final class NodeService: Sendable {
     let lock = try DirectoryLock(directory: configuration.data, birth: process_birth_of)
     state.withLockedValue { $0.lock = lock }
     if lock.isCopied { warnOfCopy() }
+    try StartFault.naming("cluster.secret") { try bootstrap?.installCertificates() }
     if let file = configuration.auditFile { try AuditLog.check(file) }
   }
 
@@ -183,6 +190,13 @@ final class NodeService: Sendable {
           files, DiskIdentity(cluster: cluster, node: configuration.id, incarnation: disk),
           genesis: nil)
       case .oldCopy: try WriteAheadLog.forgetPromises(files)
+      case .commit(var founder, let proposal): try founder.commit(to: proposal, on: files)
+      case .found(let founder, let proposal):
+        log.notice("all founders have committed to cluster \(proposal.cluster)")
+        try founder.found(proposal, on: files)
+      case .restore(let state, let membership):
+        guard let own = membership.members[configuration.id] else { break }
+        try state.format(files, as: own, among: membership)
       }
       return true
     }
@@ -194,15 +208,27 @@ final class NodeService: Sendable {
     _ security: NIOLoopBound<NodeSecurity>, ended: EventLoopPromise<NodeEnding>
   ) async throws -> NIOLoopBound<any RunningNode> {
     let disk = try await Self.blocking { try self.recover() }
-    return try await loop.submit { [configuration, loop, log, workers] in
+    let drawn = DiskIncarnation(.random(in: .min ... .max))
+    let founder = try await Self.blocking {
+      try StartFault.naming("the data directory \(self.configuration.data)") { () -> Founder? in
+        if disk == nil { return try self.bootstrap?.founder(newDisk: drawn) }
+        // A directory that is emptied later must not come back under this disk's name.
+        try FoundingFile.remove(from: self.files)
+        return nil
+      }
+    }
+    let name = disk?.recovery.identity.incarnation ?? founder?.state.disk ?? drawn
+    state.withLockedValue { $0.identity = (name, disk?.recovery.identity.cluster) }
+    return try await loop.submit { [configuration, loop, log, workers, bootstrap] in
       let node = try workers.collect { () -> any RunningNode in
-        guard let disk else {
-          return WaitingNode(
-            configuration, as: DiskIncarnation(.random(in: .min ... .max)), on: loop, ended: ended,
-            security: security.value, log: log)
+        if let disk {
+          return try Node(
+            configuration, disk, on: loop, ended: ended, security: security.value, log: log)
         }
-        return try Node(
-          configuration, disk, on: loop, ended: ended, security: security.value, log: log)
+        let waiting = WaitingNode(
+          configuration, as: name, on: loop, ended: ended, security: security.value, log: log)
+        if let founder, let bootstrap { waiting.takePart(as: founder, in: bootstrap) }
+        return waiting
       }
       return NIOLoopBound(node, eventLoop: loop)
     }.get()
@@ -253,6 +279,12 @@ enum NodeEnding: Sendable {
   case takenIn(ClusterID, DiskIncarnation)
   /// Its disk holds less than it promised.
   case oldCopy
+  /// A founder stores its commitment to a proposal.
+  case commit(Founder, FoundingProposal)
+  /// All founders have committed to it.
+  case found(Founder, FoundingProposal)
+  /// The same for a cluster that begins with a backup.
+  case restore(BackedUpState, Membership)
 }
 
 /// What the process keeps running; on its loop.

@@ -1,3 +1,4 @@
+import Foundation
 import Glibc
 import HTTPAPI
 import Logging
@@ -5,10 +6,11 @@ import NIOCore
 import PeerProtocol
 import PeerSockets
 import RaftTypes
+import Replica
 
-/// A node on an empty disk: it belongs to no cluster, and never founds one (pitfall 69). It answers
-/// every client with what to do, and every member of a cluster with the name of its disk, drawn for
-/// the life of the process; the first member that trusts this name takes the node in.
+/// A node on an empty disk. It tells clients what to do, and members the name of its disk; the first
+/// member that trusts this name admits it. Only a configured founder also takes part in founding a
+/// cluster (pitfall 69).
 final class WaitingNode: RunningNode {
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
@@ -19,6 +21,8 @@ final class WaitingNode: RunningNode {
   private let port: WaitingPort
   private let hub: PeerHub
   private var isTakenIn = false
+  private var founder: Founder?
+  private var polling: Task<Void, Never>?
 
   init(
     _ configuration: NodeConfiguration, as disk: DiskIncarnation, on loop: any EventLoop,
@@ -39,8 +43,20 @@ final class WaitingNode: RunningNode {
     security.secure(hub, server)
   }
 
+  /// Every step ends this node, so that no connection or response outlives a commitment.
+  func takePart(as founder: Founder, in bootstrap: Bootstrap) {
+    self.founder = founder
+    port.foundingState = Data(founder.state.encoded).base64EncodedString()
+    polling = Task { [ended] in
+      do { ended.succeed(try await bootstrap.nextStep(of: founder)) } catch {
+        if !Task.isCancelled { ended.fail(error) }
+      }
+    }
+  }
+
   func listen() -> EventLoopFuture<Void> {
     Listening.start(hub, server, configuration, on: loop, log: log).assumeIsolated().map {
+      guard self.configuration.replicas == nil else { return }
       self.log.warning("\(self.configuration.data) is empty. \(WaitingPort.remedy)")
     }.nonisolated()
   }
@@ -48,8 +64,9 @@ final class WaitingNode: RunningNode {
   func stop() { ended.succeed(.stopped) }
 
   func close() -> EventLoopFuture<Void> {
+    polling?.cancel()
     // Nobody waits for an answer here: what comes next should begin soon.
-    server.drain(within: .milliseconds(100)).assumeIsolated().flatMap { self.hub.close() }
+    return server.drain(within: .milliseconds(100)).assumeIsolated().flatMap { self.hub.close() }
       .nonisolated()
   }
 }
@@ -59,6 +76,10 @@ extension WaitingNode: PeerHubDelegate {
     guard !isTakenIn else { return }
     isTakenIn = true
     log.notice("cluster \(cluster) takes this node in, on disk \(disk)")
+    if let founder, let proposal = founder.proposal(of: cluster) {
+      // With the first entries, so that the cluster does not depend on one disk to have them.
+      return ended.succeed(.found(founder, proposal))
+    }
     ended.succeed(.takenIn(cluster, disk))
   }
   // It dials nobody, and whoever talks to it takes it in.

@@ -16,14 +16,22 @@ final class WaitingPort: CallPort, RequestPort {
   private let configuration: NodeConfiguration
   private let disk: DiskIncarnation
   let leader: NodeID? = nil
+  var foundingState: String?
 
   init(_ configuration: NodeConfiguration, _ disk: DiskIncarnation) {
     self.configuration = configuration
     self.disk = disk
   }
 
+  var remedy: String {
+    configuration.replicas == nil
+      ? Self.remedy
+      : "This replica has no data yet. It needs all founders to create a cluster, or a quorum of "
+        + "an existing one; its log says what it is waiting for."
+  }
+
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
-    let error = ClientError(.starting, Self.remedy, outcome: .notApplied, retryable: true)
+    let error = ClientError(.starting, remedy, outcome: .notApplied, retryable: true)
     receiver.deliver(ClientReply(stamp: stamp, body: .failed(error)), tag: tag)
   }
 
@@ -34,14 +42,14 @@ final class WaitingPort: CallPort, RequestPort {
   var condition: NodeCondition {
     let status = NodeStatus(
       id: configuration.id, pid: UInt32(getpid()),
-      clientAddress: configuration.client.description,
-      peerAddress: configuration.peer.description, role: .unknown, term: .zero,
+      clientAddress: configuration.advertised.clientAddress,
+      peerAddress: configuration.advertised.peerAddress, role: .unknown, term: .zero,
       lastIndex: .zero, commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero,
       stateHash: 0, revision: Revision(0), keys: 0, diskBytes: 0, reachable: true,
       standing: .stranger)
     return NodeCondition(
       isAlive: true, disk: disk, cluster: nil, status: status, leader: nil,
-      checks: [.init(name: "member", isPassed: false, detail: Self.remedy)])
+      checks: [.init(name: "member", isPassed: false, detail: remedy)])
   }
 
   func writeMetrics(to page: inout MetricsPage) {}

@@ -7,7 +7,29 @@ struct ClusterCommand: AsyncParsableCommand {
     commandName: "cluster", abstract: "Run a local cluster; upgrade a cluster or enable TLS.",
     subcommands: [
       ClusterInit.self, ClusterUp.self, Down.self, ClusterUpgrade.self, ClusterSecure.self,
+      Secret.self,
     ])
+
+  struct Secret: ParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Create the secret that the replicas of a container cluster mount.",
+      discussion: """
+        Writes a CA (tls.crt, tls.key) and a password for root (root-password). Existing files are \
+        kept. See docs/guides/CONTAINERS.md.
+
+        Examples:
+          kvctl cluster secret ./quoin-secret
+        """)
+
+    @Argument(help: ArgumentHelp("The directory for cluster.secret.", valueName: "dir"))
+    var directory: String
+
+    func run() throws {
+      let secret = ClusterSecret(directory)
+      let state = try secret.create() ? "created" : "kept"
+      try Printer.print("\(state) the secret; the password of root is in \(secret.passwordFile)")
+    }
+  }
 
   struct Down: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

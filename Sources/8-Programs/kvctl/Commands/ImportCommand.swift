@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClusterAdmin
+internal import ClusterBootstrap
 internal import DataTransfer
 internal import KeyValueClient
 

@@ -13,7 +13,7 @@ struct MemberCommand: AsyncParsableCommand {
       """,
     subcommands: [
       List.self, MemberAdd.self, MemberReplace.self, MemberAddress.self, Promote.self, Demote.self,
-      Remove.self, MemberToken.self, MemberJoin.self,
+      Remove.self, MemberTrim.self, MemberToken.self, MemberJoin.self,
     ],
     defaultSubcommand: List.self)
 

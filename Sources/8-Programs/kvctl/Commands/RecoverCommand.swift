@@ -90,7 +90,7 @@ struct RecoverCommand: ParsableCommand {
         for line in plan.lines(state, withNext: false) { try printer.line(line) }
         try printer.flush()
         try refuseNeedless(plan)
-        try confirm(application)
+        if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
         try application.run()
         let voters = application.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
         try printer.line("wrote epoch \(plan.nextCluster.epoch); its voters: \(voters)")
@@ -108,16 +108,18 @@ struct RecoverCommand: ParsableCommand {
           + "then, and if their machines have other addresses now, see kvctl recover address; "
           + "--despite-quorum goes on nevertheless; nothing was changed")
     }
+  }
+}
 
-    private func confirm(_ application: RecoveryApplication) throws(CommandFailure) {
-      guard !yes else { return }
-      guard Terminal.canAsk else {
-        throw CommandFailure(
-          "there is nobody to ask: look at the plan, then repeat with --yes; nothing was changed",
-          status: .usage)
-      }
-      let epoch = application.plan.nextCluster.epoch
-      try Terminal.ask("\nThis begins epoch \(epoch).", toType: "\(epoch)")
+extension Terminal {
+  /// Throws unless the operator confirms the start of an epoch.
+  static func confirm(epoch: UInt64, _ question: String? = nil) throws(CommandFailure) {
+    guard canAsk else {
+      throw CommandFailure(
+        "there is nobody to ask: look at the plan, then repeat with --yes; nothing was changed",
+        status: .usage)
     }
+    let start = question.map { $0 + " " } ?? ""
+    try ask("\n\(start)This begins epoch \(epoch).", toType: "\(epoch)")
   }
 }

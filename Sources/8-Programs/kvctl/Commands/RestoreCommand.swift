@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import Backups
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import ClusterBootstrap
 internal import DataTransfer
 internal import KeyValueStore
 

@@ -37,6 +37,8 @@ struct SetupCommand: AsyncParsableCommand {
   var join: String?
   @Flag(help: "With --join: stay a learner (non-voting replica).")
   var learner = false
+  @Flag(help: "With --join: move aside the data of another epoch, cluster or removed member.")
+  var reset = false
   @Option(
     help: ArgumentHelp(
       "Virtual IP (VIP) that follows the leader: an unused address in this subnet, or none.",
@@ -77,7 +79,7 @@ struct SetupCommand: AsyncParsableCommand {
         join == nil || !plain && restore == nil && ca == nil,
         "--plain, --restore and --ca are for a new cluster, not for --join."
       ),
-      (!learner || join != nil, "--learner goes with --join."),
+      (!learner && !reset || join != nil, "--learner and --reset go with --join."),
       (at == nil || restore != nil, "--at goes with --restore."),
       (!plain || ca == nil, "--plain and --ca exclude each other."),
     ]
@@ -104,6 +106,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
     let member = Endpoint(token?.place ?? join) ?? Endpoint(host: join, port: 7379)
     let own = if let host { host } else { try await OwnAddress.toward(member) }
+    if reset { try await self.setup(on: own).reset(toJoin: member, with: token) }
     let setup = try await setup(on: own)
     let aim: MemberAim = learner ? .learner : .voter
     Interruption.watch()

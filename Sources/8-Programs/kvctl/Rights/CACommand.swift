@@ -47,17 +47,19 @@ struct CACommand: AsyncParsableCommand {
           kvctl ca export quoin-ca.pem
         """)
 
-    @Argument(help: "File to create.") var file: String
+    @Argument(help: "File to create, or - for standard output.") var file: String
     @Flag(help: "Replace the file if it exists.") var force = false
     @OptionGroup var place: ClusterDirectory
 
     func run() throws {
-      guard file != "-", FileKind.of(file) == .nothing || force && FileKind.of(file) == .other
-      else {
+      let authority = try CARotation(in: place.ofMember, monitor: SilentMonitor()).current()
+      guard file != "-" else {
+        return try Printer.print(authority.exportText.split(separator: "\n").map(String.init))
+      }
+      guard FileKind.of(file) == .nothing || force && FileKind.of(file) == .other else {
         throw CommandFailure(
           "\(file) exists or is no regular file: name a new file, or pass --force", status: .usage)
       }
-      let authority = try CARotation(in: place.ofMember, monitor: SilentMonitor()).current()
       try SecretFile.write(authority.exportText, to: file, isSecret: true)
       try Printer.print("wrote \(file); it grants full control of the cluster")
     }

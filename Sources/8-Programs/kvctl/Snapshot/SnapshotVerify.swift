@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import ClusterBootstrap
 internal import Determinism
 internal import JSONText
 internal import KeyValueStore

@@ -6,7 +6,8 @@ struct StatusScreen {
   let status: ClusterStatus
 
   var lines: [String] {
-    [verdict, leaderLine, addressLine] + backupLines + levelLines + [""] + nodeTable.lines
+    [verdict, leaderLine, addressLine] + backupLines + learnerLines + levelLines + [""]
+      + nodeTable.lines
       + warnings
   }
 
@@ -17,6 +18,9 @@ struct StatusScreen {
   private var needed: Int { voters.count / 2 + 1 }
 
   private var verdict: String {
+    guard !voters.isEmpty else {
+      return Terminal.styled("no member", .red) + "   this node knows no cluster's membership"
+    }
     let quorum =
       "\(reachable) of \(voters.count) voters reachable, \(needed) needed" + stragglers + others
     guard status.leader != nil, reachable >= needed else {
@@ -71,6 +75,16 @@ struct StatusScreen {
     guard makers.isEmpty else { return ["backups  on " + makers.joined(separator: ", ")] }
     guard reachable.allSatisfy({ $0.makesBackups != nil }) else { return [] }
     return ["backups  " + Terminal.styled("none", .yellow) + "   no reachable node has backup.to"]
+  }
+
+  private var learnerLines: [String] {
+    let learners = status.nodes.filter { $0.standing == .learner }.map { node in
+      guard node.reachable else { return Terminal.styled("\(node.id) unreachable", .red) }
+      guard let lag = node.details?.lagMilliseconds else { return "\(node.id) unknown" }
+      let text = "\(node.id) \(lag / 1000).\(lag % 1000 / 100) s"
+      return lag < 10_000 ? text : Terminal.styled(text, .red)
+    }
+    return learners.isEmpty ? [] : ["lag      " + learners.joined(separator: ", ")]
   }
 
   /// Only where there is something to do.

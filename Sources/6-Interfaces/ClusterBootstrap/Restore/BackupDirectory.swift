@@ -71,7 +71,10 @@ package struct BackupDirectory {
     guard let at else { return reader }
     let deadline = min(time_t(clamping: at.second), time(nil)) + Backups.Limits.logSeconds + 3
     var isWaiting = false
-    while reader.lastHeartbeat?.second ?? 0 <= at.second, time(nil) < deadline {
+    // A node whose last heartbeat is long past is not going to write another.
+    let lastSign = time_t(clamping: reader.lastHeartbeat?.second ?? 0)
+    let isRunning = reader.lastHeartbeat == nil || time(nil) - lastSign < 120
+    while isRunning, reader.lastHeartbeat?.second ?? 0 <= at.second, time(nil) < deadline {
       if !isWaiting { monitor.warn("waiting for the node to back up \(at.utc)") }
       isWaiting = true
       try await Task.sleep(for: .milliseconds(500))

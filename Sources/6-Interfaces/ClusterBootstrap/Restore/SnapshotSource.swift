@@ -2,18 +2,18 @@ package import AdminSupport
 internal import Backups
 internal import BinaryCodec
 package import KeyValueStore
-internal import PosixStorage
+package import PosixStorage
 package import RaftTypes
-internal import Replica
+package import Replica
 internal import SystemPackage
 package import WriteAheadLog
 
 /// A snapshot file anywhere on this machine, in the format of a node's own.
 package struct SnapshotSource {
-  let path: String
-  let files: PosixFileSystem
+  package let path: String
+  package let files: PosixFileSystem
   /// The file's name in `files`.
-  let name: String
+  package let name: String
   package let descriptor: SnapshotDescriptor
   /// Bytes of the file.
   package let size: Int
@@ -115,6 +115,19 @@ package struct SnapshotSource {
     case .file(.notFound): CommandFailure("\(path) does not exist", status: .usage)
     case .file, .poisoned, .diskFull, .foreign, .alreadyFormatted:
       CommandFailure("\(path): \(fault)", status: .usage)
+    }
+  }
+}
+
+extension SnapshotLoading.Fault {
+  /// For people.
+  package var sentence: String {
+    switch self {
+    case .file(let fault): "\(fault)"
+    case .content(.hashMismatch(let expected, let actual)):
+      "its state has the hash \(String(actual, radix: 16)), it names "
+        + "\(String(expected, radix: 16)): this is not the state that the cluster had"
+    case .content(let fault): "it is no snapshot of a store: \(fault)"
     }
   }
 }

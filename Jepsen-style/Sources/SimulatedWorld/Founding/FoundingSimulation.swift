@@ -1,0 +1,242 @@
+internal import BinaryCodec
+internal import Determinism
+internal import Faults
+internal import RaftTypes
+internal import Replica
+internal import WriteAheadLog
+
+/// Runs the production `Founder` and log on simulated disks, under crashes, power loss, wiped
+/// volumes, partitions, and messages that are delayed for arbitrarily long.
+///
+/// Raft is reduced to what founding relies on: a member admits a disk that its membership names,
+/// and a quorum admits any other.
+struct FoundingSimulation {
+  /// A property that a run has violated.
+  struct Failure: Error {
+    let seed: UInt64
+    let finding: String
+  }
+
+  private enum Process {
+    case down
+    case waiting(Founder, responses: SortedMap<NodeID, Founder.Response>)
+    case member(ClusterID)
+  }
+
+  private struct Machine {
+    let disk = SimulatedDisk()
+    var process = Process.down
+    /// Grows with every restart and commitment, which close all connections.
+    var run = 0
+    var poll = 0
+    var side = false
+  }
+
+  private enum Message {
+    case request(from: Int, to: Int, poll: Int)
+    case response(Founder.Response, from: Int, to: Int, poll: Int)
+    case admission(ClusterID, from: Int, to: Int, run: Int)
+  }
+
+  private static let options = LogOptions(segmentSize: 8 * 4096, reserveSize: 0)
+
+  private let seed: UInt64
+  private var dice: Dice
+  private let places: [MemberPlace]
+  private var machines: [Machine]
+  private var network: [Message] = []
+  /// The disks that each cluster trusts, by founder.
+  private var trusted: [ClusterID: [DiskIncarnation]] = [:]
+  private var commitments: [ClusterID: Set<DiskIncarnation>] = [:]
+  private(set) var wipes = 0
+
+  var proposals: Int { trusted.count }
+
+  init(seed: UInt64) {
+    self.seed = seed
+    dice = Dice(seed: seed)
+    let count = [1, 2, 3, 3, 3, 5][Int(dice.below(6))]
+    places = (1...count).map {
+      MemberPlace(id: NodeID(UInt64($0)), peerAddress: "p\($0):1", clientAddress: "c\($0):1")
+    }
+    machines = places.map { _ in Machine() }
+  }
+
+  /// Injects faults, then none, and checks that all founders end up in one cluster.
+  mutating func run() throws(Failure) {
+    let rarity = 10 + dice.below(150)
+    for _ in 0..<dice.below(1500) {
+      if dice.chance(1, in: rarity) { injectFault() } else { try step(isCalm: false) }
+    }
+    for index in machines.indices {
+      machines[index].side = false
+      machines[index].disk.revive()
+    }
+    for _ in 0..<20_000 where !isSettled { try step(isCalm: true) }
+    guard isSettled else { throw Failure(seed: seed, finding: "no cluster was founded") }
+  }
+
+  /// A cluster that has lost a majority of its disks stays as it is: that needs a recovery.
+  private var isSettled: Bool {
+    guard let cluster = machines.indices.compactMap(cluster).first else { return false }
+    let left = machines.indices.count { diskName($0) == trusted[cluster]?[$0] }
+    return left <= machines.count / 2 || machines.indices.allSatisfy { self.cluster($0) != nil }
+  }
+
+  private mutating func injectFault() {
+    let index = Int(dice.below(UInt64(machines.count)))
+    switch dice.below(5) {
+    case 0: machines[index].side.toggle()
+    case 1: machines[index].disk.die(after: Int(dice.below(25)))
+    case 2: crash(index)
+    case _:
+      crash(index)
+      machines[index].disk.wipe()
+      wipes += 1
+    }
+  }
+
+  private mutating func crash(_ index: Int) {
+    machines[index].process = .down
+    machines[index].run += 1
+    machines[index].poll += 1
+    let disk = machines[index].disk
+    if dice.chance(1, in: 2) { disk.revive(afterPowerLoss: &dice) } else { disk.revive() }
+  }
+
+  private mutating func step(isCalm: Bool) throws(Failure) {
+    guard network.isEmpty || !isCalm && dice.chance(1, in: 4) else {
+      return try deliver(network.remove(at: Int(dice.below(UInt64(network.count)))))
+    }
+    let index = Int(dice.below(UInt64(machines.count)))
+    switch machines[index].process {
+    case .down: start(index)
+    case .waiting(let founder, let responses): try act(index, founder, responses)
+    case .member(let cluster): admitOthers(to: cluster, from: index)
+    }
+  }
+
+  private mutating func start(_ index: Int) {
+    let disk = machines[index].disk
+    machines[index].run += 1
+    do {
+      let opening = try WriteAheadLog.open(
+        disk, Self.options, renewal: DiskIncarnation(dice.next()))
+      if case .opened(_, let recovery) = opening {
+        try FoundingFile.remove(from: disk)
+        machines[index].process = .member(recovery.identity.cluster)
+        return
+      }
+      let founder = try Founder(
+        places[index].id, among: places, restores: false, on: disk,
+        newDisk: DiskIncarnation(dice.next()))
+      if let proposal = founder.state.commitment {
+        commitments[proposal.cluster, default: []].insert(founder.state.disk)
+      }
+      beginPoll(index, founder)
+    } catch {
+      crash(index)
+    }
+  }
+
+  private mutating func beginPoll(_ index: Int, _ founder: Founder) {
+    machines[index].process = .waiting(founder, responses: SortedMap())
+    machines[index].poll += 1
+    for other in machines.indices where other != index {
+      network.append(.request(from: index, to: other, poll: machines[index].poll))
+    }
+  }
+
+  private mutating func act(
+    _ index: Int, _ founder: Founder, _ responses: SortedMap<NodeID, Founder.Response>
+  ) throws(Failure) {
+    var founder = founder
+    switch founder.action(after: responses) {
+    case .wait, .join: beginPoll(index, founder)
+    case .mismatch: throw Failure(seed: seed, finding: "equal configurations do not match")
+    case .propose(let membership):
+      let proposal = FoundingProposal(
+        cluster: ClusterID(dice.next(), epoch: 1), membership: membership, time: .zero,
+        level: .newest, command: [1])
+      trusted[proposal.cluster] = membership.members.values.map(\.incarnation)
+      try store(index) { try founder.commit(to: proposal, on: $0) }
+    case .commit(let proposal): try store(index) { try founder.commit(to: proposal, on: $0) }
+    case .found(let proposal): try found(proposal, index, founder)
+    }
+  }
+
+  private mutating func found(
+    _ proposal: FoundingProposal, _ index: Int, _ founder: Founder
+  ) throws(Failure) {
+    let disks = Set(proposal.membership.members.values.map(\.incarnation))
+    guard disks == commitments[proposal.cluster] else {
+      throw Failure(seed: seed, finding: "\(proposal.cluster) lacks a founder's commitment")
+    }
+    try store(index) { try founder.found(proposal, on: $0, Self.options) }
+  }
+
+  /// Writes to the disk and restarts the node, as kvnode does.
+  private mutating func store(
+    _ index: Int, _ write: (SimulatedDisk) throws -> Void
+  ) throws(Failure) {
+    do {
+      try write(machines[index].disk)
+      start(index)
+    } catch {
+      crash(index)
+    }
+    let clusters = Set(machines.indices.compactMap(cluster))
+    guard clusters.count <= 1 else { throw Failure(seed: seed, finding: "two clusters exist") }
+  }
+
+  private mutating func admitOthers(to cluster: ClusterID, from index: Int) {
+    let quorum = machines.indices.count { other in
+      guard case .member(cluster) = machines[other].process else { return false }
+      return machines[other].side == machines[index].side
+    }
+    for other in machines.indices {
+      guard case .waiting(let founder, _) = machines[other].process else { continue }
+      if quorum > machines.count / 2 { trusted[cluster]?[other] = founder.state.disk }
+      guard trusted[cluster]?[other] == founder.state.disk else { continue }
+      network.append(.admission(cluster, from: index, to: other, run: machines[other].run))
+    }
+  }
+
+  private mutating func deliver(_ message: Message) throws(Failure) {
+    switch message {
+    case .request(let from, let to, let poll) where machines[from].side == machines[to].side:
+      switch machines[to].process {
+      case .down: break
+      case .waiting(let founder, _):
+        network.append(.response(.empty(founder.state), from: to, to: from, poll: poll))
+      case .member(let cluster):
+        network.append(.response(.member(of: cluster), from: to, to: from, poll: poll))
+      }
+    case .response(let response, let from, let to, let poll) where machines[to].poll == poll:
+      guard case .waiting(let founder, var responses) = machines[to].process else { return }
+      responses[places[from].id] = response
+      machines[to].process = .waiting(founder, responses: responses)
+    case .admission(let cluster, let from, let to, let run)
+    where machines[to].run == run && machines[from].side == machines[to].side:
+      guard case .waiting(let founder, _) = machines[to].process else { return }
+      if let proposal = founder.proposal(of: cluster) { return try found(proposal, to, founder) }
+      let identity = DiskIdentity(
+        cluster: cluster, node: founder.id, incarnation: founder.state.disk)
+      try store(to) { try WriteAheadLog.format($0, identity, genesis: nil, Self.options) }
+    case .request, .response, .admission: break
+    }
+  }
+
+  private func identity(_ index: Int) -> DiskIdentity? {
+    let disk = machines[index].disk
+    return disk.whileUp { try? LogContents.identity(disk) }
+  }
+
+  private func cluster(_ index: Int) -> ClusterID? { identity(index)?.cluster }
+
+  private func diskName(_ index: Int) -> DiskIncarnation? {
+    let disk = machines[index].disk
+    return identity(index)?.incarnation
+      ?? disk.whileUp { try? FoundingFile.read(disk).map(FoundingState.init(decoding:))?.disk }
+  }
+}

@@ -1,0 +1,37 @@
+package import BinaryCodec
+
+/// What a node's process and host report in its status. Durations are at most a second old.
+package struct NodeDetails: Hashable, Sendable {
+  package var host = ""
+  package var version = ""
+  package var uptimeSeconds: UInt64 = 0
+  /// Since its last backup snapshot; nil if it has made none.
+  package var backupAgeSeconds: UInt64?
+  /// Until its first certificate expires; nil without TLS.
+  package var certificateSecondsLeft: UInt64?
+  /// A learner has every write that was acknowledged this long ago. Nil for a voter.
+  package var lagMilliseconds: UInt64?
+
+  package init() {}
+
+  package init(from reader: inout ByteReader) throws(DecodingFault) {
+    func optional() throws(DecodingFault) -> UInt64? {
+      try reader.readBool() ? try reader.readUInt64() : nil
+    }
+    host = try reader.readText(limit: Limits.text)
+    version = try reader.readText(limit: Limits.text)
+    uptimeSeconds = try reader.readUInt64()
+    backupAgeSeconds = try optional()
+    certificateSecondsLeft = try optional()
+    lagMilliseconds = try optional()
+  }
+
+  package func write(to writer: inout ByteWriter) {
+    writer.write(text: host)
+    writer.write(text: version)
+    writer.write(uptimeSeconds)
+    for value in [backupAgeSeconds, certificateSecondsLeft, lagMilliseconds] {
+      writer.write(optional: value) { $0.write($1) }
+    }
+  }
+}

@@ -1,0 +1,120 @@
+internal import BinaryCodec
+package import Determinism
+package import RaftTypes
+package import WriteAheadLog
+
+/// Decides when a fixed list of nodes with empty disks may found a cluster (decision 66).
+///
+/// A founder polls the others, and acts on the responses of one poll. Each poll begins after its
+/// previous action is durable, so no response is older than its own commitment.
+package struct Founder: Sendable {
+  /// What another node has responded.
+  package enum Response: Hashable, Sendable {
+    case empty(FoundingState)
+    case member(of: ClusterID)
+  }
+
+  /// What follows from one poll.
+  package enum Action: Hashable, Sendable {
+    /// These founders have not responded, or have not committed.
+    case wait(for: [NodeID])
+    /// The first founder's proposal names other addresses than this founder is configured with.
+    case mismatch
+    /// A cluster exists; only its leader can admit this disk.
+    case join(ClusterID)
+    /// Commit to a new proposal with these voters.
+    case propose(Membership)
+    case commit(FoundingProposal)
+    case found(FoundingProposal)
+  }
+
+  package let id: NodeID
+  /// Ascending by ID. The first one proposes.
+  package let founders: [MemberPlace]
+  /// Whether this founder's proposals are for a restore.
+  private let restores: Bool
+  package private(set) var state: FoundingState
+
+  /// Continues from the directory's `founding` file, or writes one for the disk `newDisk`.
+  package init(
+    _ id: NodeID, among founders: [MemberPlace], restores: Bool, on files: some FileSystem,
+    newDisk: DiskIncarnation
+  ) throws(LogFault) {
+    (self.id, self.founders, self.restores) = (id, founders, restores)
+    if let stored = try FoundingFile.read(files).flatMap({ try? FoundingState(decoding: $0) }) {
+      state = stored
+    } else {
+      state = FoundingState(disk: newDisk)
+      try FoundingFile.write(state.encoded, to: files)
+    }
+  }
+
+  /// - Parameter responses: of other founders, and of any further replicas.
+  package func action(after responses: SortedMap<NodeID, Response>) -> Action {
+    var states = SortedMap([(id, state)])
+    for (node, response) in responses {
+      switch response {
+      case .member(let cluster): return proposal(of: cluster).map(Action.found) ?? .join(cluster)
+      case .empty(let other): states[node] = other
+      }
+    }
+    if let update = id == founders[0].id ? revision(for: states) : adoption(from: states) {
+      return update
+    }
+    let missing = founders.map(\.id).filter { node in
+      guard let proposal = state.commitment else { return states[node] == nil }
+      return states[node]?.commitment != proposal
+    }
+    guard let proposal = state.commitment, missing.isEmpty,
+      proposal.command != nil || id == founders[0].id
+    else { return .wait(for: missing.isEmpty ? [founders[0].id] : missing) }
+    return .found(proposal)
+  }
+
+  /// A new proposal, if there is none or it names a disk that is gone.
+  private func revision(for states: SortedMap<NodeID, FoundingState>) -> Action? {
+    let voters = founders.compactMap { place in
+      states[place.id].map {
+        Member(
+          id: place.id, incarnation: $0.disk, peerAddress: place.peerAddress,
+          clientAddress: place.clientAddress)
+      }
+    }
+    guard voters.count == founders.count else { return nil }
+    let membership = Membership(voters: voters)
+    let isCurrent = state.commitment.map {
+      $0.membership == membership && ($0.command == nil) == restores
+    }
+    return isCurrent == true ? nil : .propose(membership)
+  }
+
+  private func adoption(from states: SortedMap<NodeID, FoundingState>) -> Action? {
+    guard let offer = states[founders[0].id]?.commitment, offer != state.commitment else {
+      return nil
+    }
+    guard offer.membership.members.values.map(\.place) == founders else { return .mismatch }
+    return offer.membership.members[id]?.incarnation == state.disk ? .commit(offer) : nil
+  }
+
+  /// This founder's commitment, if another has founded `cluster` from it.
+  package func proposal(of cluster: ClusterID) -> FoundingProposal? {
+    state.commitment.flatMap { $0.cluster == cluster && $0.command != nil ? $0 : nil }
+  }
+
+  /// Durable when it returns.
+  package mutating func commit(
+    to proposal: FoundingProposal, on files: some FileSystem
+  ) throws(LogFault) {
+    state.commitment = proposal
+    try FoundingFile.write(state.encoded, to: files)
+  }
+
+  /// Formats the directory with the proposal's first entries.
+  package func found<Files: FileSystem>(
+    _ proposal: FoundingProposal, on files: Files, _ options: LogOptions = LogOptions()
+  ) throws(LogFault) {
+    try WriteAheadLog.format(
+      files, DiskIdentity(cluster: proposal.cluster, node: id, incarnation: state.disk),
+      genesis: proposal.genesis, level: proposal.level, command: proposal.command, options)
+  }
+}

@@ -1,0 +1,71 @@
+package import BinaryCodec
+internal import EntryFormat
+package import RaftTypes
+
+/// A cluster that is about to be founded.
+package struct FoundingProposal: Hashable, Sendable {
+  package let cluster: ClusterID
+  /// Every founder, on the disk that it had when this was proposed.
+  package let membership: Membership
+  package let time: LogTime
+  package let level: Level
+  /// The first command of the log. Nil: the first founder restores a backup instead, and the others
+  /// receive the state from it.
+  package let command: Bytes?
+
+  package init(
+    cluster: ClusterID, membership: Membership, time: LogTime, level: Level, command: Bytes?
+  ) {
+    self.cluster = cluster
+    self.membership = membership
+    self.time = time
+    self.level = level
+    self.command = command
+  }
+
+  var genesis: Entry {
+    Entry(
+      position: LogPosition(term: .zero, index: LogIndex(1)), logTime: time,
+      payload: .genesis(cluster, membership))
+  }
+}
+
+/// What a founder keeps in its `founding` file, and tells the others, until it has a cluster.
+package struct FoundingState: Hashable, Sendable {
+  package let disk: DiskIncarnation
+  package var commitment: FoundingProposal?
+
+  private static let version: UInt8 = 1
+
+  package init(disk: DiskIncarnation) { self.disk = disk }
+
+  package init(decoding bytes: Bytes) throws(DecodingFault) {
+    var reader = ByteReader(bytes)
+    let version = try reader.readUInt8()
+    guard version == Self.version else { throw .unknown("version", value: UInt64(version)) }
+    disk = DiskIncarnation(try reader.readUInt64())
+    if try reader.readBool() {
+      let genesis = try EntryFormat.read(from: &reader)
+      guard case .genesis(let cluster, let membership) = genesis.payload else {
+        throw .unknown("first entry", value: genesis.index.number)
+      }
+      commitment = FoundingProposal(
+        cluster: cluster, membership: membership, time: genesis.logTime,
+        level: Level(try reader.readUInt8()),
+        command: try reader.readBool() ? try reader.readSized(limit: bytes.count) : nil)
+    }
+    try reader.finish()
+  }
+
+  package var encoded: Bytes {
+    var writer = ByteWriter()
+    writer.write(Self.version)
+    writer.write(disk.number)
+    writer.write(optional: commitment) { writer, proposal in
+      EntryFormat.write(proposal.genesis, to: &writer)
+      writer.write(proposal.level.number)
+      writer.write(optional: proposal.command) { $0.write(sized: $1) }
+    }
+    return writer.bytes[...]
+  }
+}

@@ -1,0 +1,72 @@
+package import AdminSupport
+package import Certificates
+internal import FoundationEssentials
+internal import Glibc
+
+/// The directory that every replica of a container cluster mounts: the CA and root's first
+/// password. The CA's files are named as in a Kubernetes TLS secret.
+package struct ClusterSecret: Hashable, Sendable {
+  package let directory: String
+
+  package init(_ directory: String) { self.directory = directory }
+
+  package var certificateFile: String { directory + "/tls.crt" }
+  private var keyFile: String { directory + "/tls.key" }
+  package var passwordFile: String { directory + "/" + RootPassword.name }
+
+  /// Throws unless the files hold a CA that can sign now.
+  package func authority() throws(CommandFailure) -> Authority {
+    let certificate = try read(certificateFile, isSecret: false)
+    let key = try read(keyFile, isSecret: true)
+    let authority: Authority
+    do { authority = try Authority(certificate: certificate, key: key) } catch {
+      throw CommandFailure("\(certificateFile) and tls.key: \(error)")
+    }
+    guard authority.isCA else {
+      throw CommandFailure("\(certificateFile) is not the certificate of a CA")
+    }
+    guard authority.end > Date() else { throw CommandFailure("\(certificateFile) has expired") }
+    return authority
+  }
+
+  /// The first line of its file.
+  package func rootPassword() throws(CommandFailure) -> String {
+    let password = try read(passwordFile, isSecret: true).prefix { !$0.isNewline }
+    guard !password.isEmpty else { throw CommandFailure("\(passwordFile) is empty") }
+    return String(password)
+  }
+
+  /// Writes what is missing, and checks the result.
+  /// - Returns: whether anything was missing.
+  package func create() throws(CommandFailure) -> Bool {
+    let lacksCA = access(certificateFile, F_OK) != 0
+    let lacksPassword = access(passwordFile, F_OK) != 0
+    let new = try Authority.made()
+    do throws(CertificateFault) {
+      try SecretFile.makeDirectory(directory)
+      if lacksCA {
+        // The certificate comes last, because it says that the key is there.
+        try SecretFile.write(new.keyText, to: keyFile, isSecret: true)
+        try SecretFile.write(TrustedAuthority(new).text, to: certificateFile, isSecret: false)
+      }
+      if lacksPassword {
+        try SecretFile.write(RootPassword.generate() + "\n", to: passwordFile, isSecret: true)
+      }
+    } catch {
+      throw CommandFailure("\(error)")
+    }
+    _ = (try authority(), try rootPassword())
+    return lacksCA || lacksPassword
+  }
+
+  private func read(_ file: String, isSecret: Bool) throws(CommandFailure) -> String {
+    let text: String?
+    do { text = try SecretFile.read(file, isSecret: isSecret) } catch {
+      throw CommandFailure("\(error)")
+    }
+    guard let text else {
+      throw CommandFailure("\(file) does not exist; kvctl cluster secret \(directory) creates it")
+    }
+    return text
+  }
+}

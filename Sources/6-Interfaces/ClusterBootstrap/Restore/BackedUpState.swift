@@ -1,0 +1,61 @@
+package import AdminSupport
+internal import Backups
+internal import FoundationEssentials
+package import KeyValueStore
+package import RaftTypes
+package import WriteAheadLog
+
+/// The state in a backup directory or a snapshot file.
+package struct BackedUpState: Sendable {
+  package let store: Store
+  package let descriptor: SnapshotDescriptor
+
+  /// - Parameter time: nil for the newest state.
+  package init(from path: String, at time: LogTime?, monitor: any ProgressMonitor) async throws {
+    if FileKind.of(path) == .directory {
+      let state = try await BackupDirectory(path, at: time, monitor: monitor)
+        .state(overwritesKeys: false)
+      (store, descriptor) = (state.store, state.descriptor)
+      return
+    }
+    let source = try SnapshotSource(path, monitor: monitor)
+    guard time == nil else {
+      throw CommandFailure("--at needs a backup directory, not a snapshot", status: .usage)
+    }
+    do throws(LogFault) { (store, descriptor) = (try source.load(), source.descriptor) } catch {
+      throw SnapshotSource.failure(error, path)
+    }
+  }
+
+  /// The time in milliseconds, because a backup does not know which epochs came after it.
+  package var nextEpoch: UInt64 {
+    max(descriptor.cluster.epoch + 1, UInt64(Date().timeIntervalSince1970 * 1000))
+  }
+
+  /// Formats the directory of `node` with this state, as the start of a new epoch.
+  package func format(
+    _ files: some FileSystem, as node: Member, among membership: Membership
+  ) throws(LogFault) {
+    var state = store
+    state.resume(at: UInt32(clamping: Int(Date().timeIntervalSince1970)))
+    let cluster = ClusterID(descriptor.cluster.number, epoch: nextEpoch)
+    try state.format(
+      files, DiskIdentity(cluster: cluster, node: node.id, incarnation: node.incarnation),
+      SnapshotDescriptor(
+        position: descriptor.position, logTime: descriptor.logTime, membership: membership,
+        cluster: cluster, stateHash: state.stateHash))
+  }
+}
+
+extension Store {
+  /// Formats a directory whose first snapshot is this state.
+  package func format(
+    _ files: some FileSystem, _ identity: DiskIdentity, _ descriptor: SnapshotDescriptor,
+    _ options: LogOptions = LogOptions()
+  ) throws(LogFault) {
+    try WriteAheadLog.format(files, identity, from: descriptor, options) {
+      writer throws(LogFault) in
+      for chunk in SnapshotEncoder(view()) { try writer.append(chunk[...]) }
+    }
+  }
+}

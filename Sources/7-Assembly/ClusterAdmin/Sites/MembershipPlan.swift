@@ -1,0 +1,128 @@
+package import AdminSupport
+internal import ClientProtocol
+package import KeyValueClient
+package import RaftTypes
+
+/// A goal that takes several membership changes. Each step follows from the current membership, so
+/// an interrupted run is finished by repeating it.
+package enum MembershipPlan {
+  /// These members become the voters, and all others learners.
+  case voters([NodeID])
+  /// Members with a higher ID are removed.
+  case trim(above: NodeID)
+
+  enum Step: Equatable {
+    case promote(NodeID)
+    case transfer(to: NodeID)
+    case demote(NodeID)
+    case remove(NodeID)
+    /// For a change that is in progress.
+    case wait
+    case done
+  }
+
+  /// Voters are added before any is taken away, and leadership moves before its holder is demoted.
+  func step(in view: MembershipAnswer) -> Step {
+    guard let leader = view.leader, view.isCommitted, !view.isJoint else { return .wait }
+    switch self {
+    case .trim(let last):
+      return view.members.last { $0.id > last }.map { .remove($0.id) } ?? .done
+    case .voters(let wanted):
+      if let next = wanted.first(where: { view[$0]?.standing != .voter }) {
+        return view[next]?.standing == .learner ? .promote(next) : .wait
+      }
+      guard wanted.contains(leader) else { return .transfer(to: wanted[0]) }
+      let other = view.members.first { !wanted.contains($0.id) && $0.standing != .learner }
+      return other.map { $0.standing == .voter ? .demote($0.id) : .wait } ?? .done
+    }
+  }
+
+  /// Throws, before anything is changed, if the goal cannot be reached safely.
+  func check(_ status: ClusterStatus) throws(CommandFailure) {
+    func failure(_ problem: String) -> CommandFailure {
+      CommandFailure("\(problem); nothing was changed")
+    }
+    guard status.leader != nil else {
+      throw CommandFailure(
+        "the cluster has no leader: see kvctl status; nothing was changed", status: .unavailable)
+    }
+    let members = status.nodes.filter { $0.standing != .stranger }
+    switch self {
+    case .voters(let wanted):
+      for id in wanted {
+        guard let node = members.first(where: { $0.id == id }) else {
+          throw failure("node \(id.number) is not a member")
+        }
+        guard node.canStore else {
+          throw failure("node \(id.number) is unreachable, or its disk does not work")
+        }
+      }
+    case .trim(let last):
+      let kept = members.filter { $0.id <= last && $0.standing == .voter }
+      guard members.contains(where: { $0.id > last }) else { return }
+      guard kept.count(where: \.canStore) > kept.count / 2 else {
+        throw failure("too few of the voters up to node \(last.number) are running for a quorum")
+      }
+    }
+  }
+
+  /// Carries the plan out.
+  /// - Parameter report: receives each step that the cluster has accepted.
+  package func run(
+    _ configuration: ClientConfiguration, monitor: any ProgressMonitor,
+    report: (String) throws -> Void
+  ) async throws {
+    let status = try await KeyValueClient(configuration).status()
+    try check(status)
+    // Not the VIP or the given endpoints: those may move or be removed on the way.
+    var direct = configuration
+    direct.endpoints =
+      status.nodes.filter { $0.reachable && outlasts($0.id) }
+      .compactMap { Endpoint($0.clientAddress)?.secured(as: configuration.endpoints[0]) }
+      + configuration.endpoints
+    let cluster = KeyValueClient(direct)
+    let end = ContinuousClock.now + Limits.joinTimeout
+    var obstacle = "a membership change is in progress"
+    while !monitor.isInterrupted, ContinuousClock.now < end {
+      var done: String?
+      do throws(ClientError) {
+        let next = step(in: try await cluster.members())
+        guard next != .done else { return }
+        done = try await Self.take(next, in: cluster)
+      } catch {
+        guard error.retryable || error.outcome == .unknown || error.code == .transferFailed else {
+          throw error
+        }
+        obstacle = error.message
+      }
+      if let done { try report(done) } else { try await Task.sleep(for: .milliseconds(100)) }
+    }
+    throw CommandFailure("stopped before the end (\(obstacle)): repeat the command to finish")
+  }
+
+  private func outlasts(_ node: NodeID) -> Bool {
+    switch self {
+    case .voters(let wanted): wanted.contains(node)
+    case .trim(let last): node <= last
+    }
+  }
+
+  private static func take(
+    _ step: Step, in cluster: KeyValueClient
+  ) async throws(ClientError) -> String? {
+    switch step {
+    case .promote(let node):
+      try await cluster.promoteMember(node)
+      return "promoting node \(node.number)"
+    case .transfer(let node):
+      return "leader is now \(try await cluster.transferLeadership(to: node))"
+    case .demote(let node):
+      try await cluster.demoteMember(node)
+      return "demoting node \(node.number)"
+    case .remove(let node):
+      try await cluster.removeMember(node)
+      return "removing node \(node.number)"
+    case .wait, .done: return nil
+    }
+  }
+}

@@ -1,0 +1,148 @@
+package import AdminSupport
+internal import Certificates
+internal import ClientProtocol
+internal import Determinism
+internal import FoundationEssentials
+internal import KeyValueClient
+internal import KeyValueStore
+internal import PosixStorage
+package import RaftTypes
+internal import WriteAheadLog
+
+/// Makes this machine's node the only voter of a new epoch, after the voters' site was lost. The
+/// other survivors then join it.
+package struct SitePromotion {
+  /// What a running survivor has said.
+  struct Survivor: Equatable {
+    let id: NodeID
+    let address: String
+    let last: LogPosition
+  }
+
+  package let plan: RecoveryPlan
+  private let node: LocalNode
+  private let survivors: [NodeID]
+  private let others: [Survivor]
+
+  private static let timeout = Duration.seconds(2)
+
+  /// Examines the survivors, and throws unless this node is the one to promote. Changes nothing.
+  package init(_ node: LocalNode, survivors: [NodeID]) async throws(CommandFailure) {
+    (self.node, self.survivors) = (node, survivors)
+    plan = try RecoveryPlan([SurvivingCopy(reading: node.data)])
+    try Dialing.encrypt(asNodeWillIn: node.data)
+    let members = plan.membership.members.values
+    let responses = await withTaskGroup(of: NodeAnswer?.self) { group in
+      for member in members {
+        guard let endpoint = Endpoint(member.clientAddress) else { continue }
+        group.addTask { try? await Dialing.client(endpoint, within: Self.timeout).node() }
+      }
+      return await group.reduce(into: [NodeID: NodeAnswer]()) { found, response in
+        if let response { found[response.id] = response }
+      }
+    }
+    others = try Self.examine(survivors, responses, from: NodeID(node.id), plan)
+    try checkIsLatest(plan.kept)
+  }
+
+  /// The other survivors, if nothing speaks against a promotion.
+  static func examine(
+    _ survivors: [NodeID], _ responses: [NodeID: NodeAnswer], from own: NodeID,
+    _ plan: RecoveryPlan
+  ) throws(CommandFailure) -> [Survivor] {
+    let membership = plan.membership
+    for (id, response) in responses.sorted(by: { $0.key < $1.key }) {
+      if let cluster = response.cluster, cluster != plan.cluster {
+        guard cluster.number == plan.cluster.number, cluster.epoch > plan.cluster.epoch else {
+          continue
+        }
+        throw failure(
+          "node \(id.number) is in \(cluster.epochText) already: run kvctl member token --node "
+            + "\(own.number) there, and the command that it prints here, with --reset")
+      }
+      guard !response.hasLeader else {
+        throw failure(
+          "node \(id.number) has a leader, so the cluster is running: stop the lost site, or use "
+            + "kvctl site switch")
+      }
+      guard survivors.contains(id) || response.cluster == nil else {
+        throw failure("node \(id.number) is running too: name it as a survivor, or stop it")
+      }
+    }
+    guard survivors.contains(own) else {
+      throw failure("this machine is node \(own.number), which is not among the survivors")
+    }
+    guard membership.voters.count(where: survivors.contains) <= membership.voters.count / 2 else {
+      throw failure("the survivors are a quorum: start and connect them, and they elect a leader")
+    }
+    return try survivors.filter { $0 != own }.map { id throws(CommandFailure) in
+      guard let member = membership.members[id] else {
+        throw failure("node \(id.number) is not a member")
+      }
+      guard let response = responses[id], response.cluster == plan.cluster,
+        let last = response.lastEntry
+      else {
+        throw failure(
+          "node \(id.number) does not report its log at \(member.clientAddress): start it, or "
+            + "leave it out and lose what only it has")
+      }
+      return Survivor(id: id, address: member.clientAddress, last: last)
+    }
+  }
+
+  private static func failure(_ problem: String) -> CommandFailure {
+    CommandFailure("\(problem); nothing was changed")
+  }
+
+  private func checkIsLatest(_ own: LogPosition) throws(CommandFailure) {
+    guard let best = others.max(by: { $0.last < $1.last }), best.last > own else { return }
+    throw Self.failure(
+      "node \(best.id.number) has the latest log (entry \(best.last.index.number); this one ends "
+        + "at \(own.index.number)): run this command on its machine, "
+        + "\(Endpoint(best.address)?.host ?? best.address)")
+  }
+
+  /// What would be kept.
+  package var summary: [String] {
+    let lost = plan.membership.members.keys.filter { !survivors.contains($0) }
+    let write = plan.entries.last { if case .command = $0.payload { true } else { false } }
+    let time = write.map { "\($0.logTime.utc)" } ?? "\(plan.keptTime.utc) or earlier"
+    return [
+      "latest log  node \(node.id), to entry \(plan.kept.index.number)",
+      "last write  \(time); anything that the lost site acknowledged later is lost",
+      "given up    " + lost.map { "\($0)" }.joined(separator: ", "),
+    ]
+  }
+
+  /// Begins the new epoch.
+  /// - Returns: what to tell the operator.
+  package func run() async throws -> [String] {
+    let isService = node.isInstalled && ServiceManager.isPresent
+    if isService { try await ServiceManager.stop() }
+    do { try rewrite() } catch {
+      if isService { try? await ServiceManager.start(restarting: false) }
+      throw error
+    }
+    if isService { try await ServiceManager.start(restarting: false) }
+    let address = plan.membership.members[NodeID(node.id)]?.clientAddress ?? ""
+    var lines = ["node \(node.id) is the only voter of epoch \(plan.nextCluster.epoch)"]
+    if !isService { lines.append("start it again") }
+    for other in others {
+      let entry =
+        try node.folder.isMade
+        ? node.folder.makeToken(for: other.id.number, at: address, Date()).text : address
+      lines += ["on node \(other.id.number):", "  kvctl setup --join \(entry) --reset"]
+    }
+    return lines
+  }
+
+  private func rewrite() throws(CommandFailure) {
+    let lock = try StoppedNodes.lock(node.data)
+    defer { withExtendedLifetime(lock) {} }
+    let final = try RecoveryPlan([SurvivingCopy(reading: node.data)])
+    guard final.kept == plan.kept, final.cluster == plan.cluster else {
+      throw Self.failure("the log has grown meanwhile, so a leader is running")
+    }
+    try RecoveryApplication(final, ReplayedState(final), keeping: nil).run()
+  }
+}

@@ -1,0 +1,202 @@
+import AdminSupport
+import BinaryCodec
+import Certificates
+import ClientProtocol
+import ClusterBootstrap
+import Determinism
+import Foundation
+import KeyValueClient
+import Logging
+import NetworkTypes
+import NodeConfig
+import PosixStorage
+import RaftTypes
+import Replica
+import WriteAheadLog
+
+/// Gets a replica into its cluster without an operator: founds the cluster together with the other
+/// founders, or asks a running cluster to add the replica (decision 66).
+struct Bootstrap: Sendable {
+  private let replicas: ReplicaSet
+  private let files: PosixFileSystem
+  private let log: Logger
+
+  private static let pause = Duration.milliseconds(250)
+  private static let timeout = Duration.seconds(2)
+
+  init(_ replicas: ReplicaSet, _ files: PosixFileSystem, log: Logger) {
+    (self.replicas, self.files, self.log) = (replicas, files, log)
+  }
+
+  private var folder: CertificateFolder { CertificateFolder(in: files.root) }
+
+  /// Gives an empty volume its certificates. One with data keeps its CA, which may have been
+  /// rotated, and starts whatever has become of the secret.
+  func installCertificates() throws {
+    guard access(files.root + "/identity", F_OK) != 0 else { return checkSecret() }
+    let authority = try replicas.secret.authority()
+    if replicas.isFounder { _ = try replicas.secret.rootPassword() }
+    try folder.begin(
+      with: authority, for: NodeFile(replicas.id.number, on: replicas.host),
+      since: CertificateFolder.unknownMembership)
+  }
+
+  private func checkSecret() {
+    do {
+      guard try replicas.secret.authority().fingerprint != folder.authority()?.fingerprint else {
+        return
+      }
+      log.warning(
+        """
+        cluster.secret does not hold this cluster's CA, so a replica with an empty volume cannot \
+        rejoin: update it from kvctl ca export
+        """)
+    } catch {
+      log.warning("a replica with an empty volume cannot rejoin: \(error)")
+    }
+  }
+
+  /// This replica's part in founding; nil unless it is a founder. For an unformatted directory.
+  func founder(newDisk: DiskIncarnation) throws -> Founder? {
+    guard replicas.isFounder else { return nil }
+    return try Founder(
+      replicas.id, among: replicas.founders, restores: replicas.backup != nil, on: files,
+      newDisk: newDisk)
+  }
+
+  /// Polls the other founders until there is something to store.
+  func nextStep(of founder: Founder) async throws -> NodeEnding {
+    var reported: String?
+    while true {
+      var found = await poll(replicas.founders)
+      if found.failures.isEmpty { found.add(await poll(replicas.successors)) }
+      let reason: String
+      switch founder.action(after: found.responses) {
+      case .propose(let membership): return .commit(founder, try proposal(for: membership))
+      case .commit(let proposal): return .commit(founder, proposal)
+      case .found(let proposal):
+        guard proposal.command == nil, let path = replicas.backup else {
+          return .found(founder, proposal)
+        }
+        log.notice("restoring \(path)")
+        return .restore(try await Self.read(path), proposal.membership)
+      case .join(let cluster):
+        reason =
+          "cluster \(cluster) exists; its leader will admit this empty volume once a quorum is up"
+      case .mismatch:
+        reason = "cannot found a cluster: node 1 has other cluster.founders or other ports"
+      case .wait(let nodes):
+        let causes = nodes.map { "node \($0.number) (\(found.failures[$0] ?? "not committed"))" }
+        reason = "waiting for all founders: " + causes.joined(separator: ", ")
+      }
+      if reason != reported { log.notice("\(reason)") }
+      reported = reason
+      try await Task.sleep(for: Self.pause)
+    }
+  }
+
+  private static func read(_ path: String) async throws -> BackedUpState {
+    do { return try await BackedUpState(from: path, at: nil, monitor: SilentMonitor()) } catch {
+      throw StartFault.unusable("cluster.restore", reason: "\(error)")
+    }
+  }
+
+  private func proposal(for membership: Membership) throws -> FoundingProposal {
+    FoundingProposal(
+      cluster: ClusterID(.random(in: .min ... .max), epoch: 1), membership: membership,
+      time: LogTime(milliseconds: UInt64(max(0, Date().timeIntervalSince1970) * 1000)),
+      level: .newest,
+      command: try replicas.backup == nil
+        ? RootPassword.enablingCommand(replicas.secret.rootPassword()) : nil)
+  }
+
+  /// The outcome of asking some replicas. Not a tuple of ID and `Result`: Swift 6.3.1's optimizer
+  /// zeroes the ID when a child task returns such a tuple from both branches of a do-catch.
+  private struct Poll: Sendable {
+    var responses = SortedMap<NodeID, Founder.Response>()
+    var failures = SortedMap<NodeID, String>()
+
+    mutating func add(_ other: Poll) {
+      for (node, response) in other.responses { responses[node] = response }
+      for (node, failure) in other.failures { failures[node] = failure }
+    }
+  }
+
+  private func poll(_ places: [MemberPlace]) async -> Poll {
+    await withTaskGroup(of: Poll.self) { group in
+      for place in places where place.id != replicas.id { group.addTask { await poll(place) } }
+      return await group.reduce(into: Poll()) { $0.add($1) }
+    }
+  }
+
+  private func poll(_ place: MemberPlace) async -> Poll {
+    var poll = Poll()
+    do {
+      let response = try await response(of: place)
+      poll.responses[place.id] = response
+    } catch {
+      poll.failures[place.id] = (error as? ClientError)?.message ?? "\(error)"
+    }
+    return poll
+  }
+
+  private func response(of place: MemberPlace) async throws -> Founder.Response {
+    // A successor that does not exist must not delay founding by the retries of a whole timeout.
+    let isFounder = place.id.number <= replicas.founders.count
+    let client = try client(of: [place], within: isFounder ? Self.timeout : .milliseconds(500))
+    defer { client.close() }
+    let node = try await client.node()
+    guard node.id == place.id else { throw CommandFailure("node \(node.id.number) is there") }
+    if let cluster = node.cluster { return .member(of: cluster) }
+    guard let state = node.founding else { throw CommandFailure("it is not a founder") }
+    return .empty(try FoundingState(decoding: state))
+  }
+
+  /// Adds this replica as a voter if a running cluster lacks it, and returns once it has its place.
+  /// A member that is removed after that stays removed until its next start.
+  /// - Parameter identity: the node's disk and cluster at the moment.
+  func enroll(_ identity: @Sendable () -> (disk: DiskIncarnation, cluster: ClusterID?)?) async {
+    let others = replicas.founders.filter { $0.id != replicas.id }
+    var reported: String?
+    while !others.isEmpty, (try? await Task.sleep(for: Self.pause * 2)) != nil {
+      guard let (disk, own) = identity(), let cluster = try? client(of: others) else { continue }
+      defer { cluster.close() }
+      do {
+        let view = try await cluster.members()
+        guard view.leader != nil, view.isCommitted else { continue }
+        if let member = view[replicas.id] {
+          if member.disk == disk, [.voter, .learner].contains(member.standing) { return }
+          continue
+        }
+        let running = try await cluster.status().cluster
+        guard own ?? running == running else {
+          throw CommandFailure(
+            "this volume has the data of cluster \(own ?? running), and the founders are in "
+              + "\(running); delete the volume")
+        }
+        log.notice("joining cluster \(running)")
+        try await cluster.addMember(replicas.own, on: disk, as: .voter)
+      } catch {
+        let reason = (error as? ClientError)?.message ?? "\(error)"
+        // A founder reports its own progress, and a member needs no other founder to be up.
+        guard reason != reported, !replicas.isFounder || error is CommandFailure else { continue }
+        reported = reason
+        log.notice("cannot join the cluster yet: \(reason)")
+      }
+    }
+  }
+
+  /// A client that is root by the CA's key, and so proves the secret.
+  private func client(
+    of places: [MemberPlace], within timeout: Duration = Self.timeout
+  ) throws -> KeyValueClient {
+    var settings = ClientConfiguration(
+      endpoints: places.compactMap { .init("https://" + $0.clientAddress) }, deadline: timeout)
+    let root = try folder.authority()?.issue(to: .user("root"), at: Date(), life: 3600)
+    settings.encryption = .init(
+      authority: try SecretFile.read(folder.authorityFile, isSecret: false),
+      certificate: try root?.chainText, key: root?.keyText)
+    settings.encryption.serverName = Authority.clusterName
+    return KeyValueClient(settings)
+  }
+}

@@ -1,0 +1,122 @@
+import ClusterBootstrap
+import Glibc
+import NetworkTypes
+import NodeConfig
+import RaftTypes
+
+/// The `cluster` settings: replicas that all run the same command, and find their IDs and one
+/// another by host name.
+struct ReplicaSet: Sendable {
+  let id: NodeID
+  /// The name under which the others reach this replica.
+  let host: String
+  let secret: ClusterSecret
+  /// What the cluster is founded from; nil: it starts empty.
+  let backup: String?
+  private let founderHosts: [String]
+  private let ports: (client: UInt16, peer: UInt16)
+
+  /// How many replicas beyond the founders are asked whether a cluster exists.
+  private static let furtherReplicas = 4
+
+  /// Nil without `cluster.founders`.
+  init?(_ values: ConfigurationValues) throws(ConfigurationFault) {
+    guard let hosts = values.list(.clusterFounders) else {
+      let dependent: [ConfigurationKey] = [.clusterSecret, .clusterRestore, .nodeName]
+      guard dependent.allSatisfy({ values[$0] == nil }) else { throw .missing(.clusterFounders) }
+      return nil
+    }
+    guard Set(hosts).count == hosts.count, (1...9).contains(hosts.count),
+      hosts.allSatisfy(Self.isHost)
+    else {
+      throw .unusable(
+        .clusterFounders, hosts.joined(separator: ","), "1 to 9 distinct host names, without ports")
+    }
+    for key in [ConfigurationKey.tlsClients, .tlsMembers] where values[key] ?? "on" != "on" {
+      throw .contradiction(.clusterFounders, key, "replicas prove the secret over TLS")
+    }
+    founderHosts = hosts
+    ports = (
+      UInt16(try values.endpoint(.listenClient).port), UInt16(try values.endpoint(.listenPeer).port)
+    )
+    secret = ClusterSecret(try values.required(.clusterSecret))
+    backup = values[.clusterRestore].flatMap { $0.isEmpty ? nil : $0 }
+    (id, host) = try Self.locate(
+      values[.nodeName] ?? ProcessFacts.hostName, id: values[.nodeID], among: hosts)
+  }
+
+  private static func isHost(_ text: String) -> Bool {
+    IPAddress(text) != nil
+      || (1...253).contains(text.utf8.count)
+        && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }
+  }
+
+  private static func locate(
+    _ name: String, id: String?, among founders: [String]
+  ) throws(ConfigurationFault) -> (NodeID, String) {
+    let (own, first) = (NumberedName(name), NumberedName(founders[0]))
+    let matches = founders.indices.filter { label(founders[$0]) == label(name) }
+    var found: (number: UInt64, host: String)?
+    if let index = founders.firstIndex(of: name) ?? (matches.count == 1 ? matches[0] : nil) {
+      found = (UInt64(index + 1), founders[index])
+    } else if let id, let number = UInt64(id), number > founders.count, isHost(name) {
+      found = (number, name)
+    } else if let own, let first, own.stem == first.stem,
+      own.number >= first.number + founders.count
+    {
+      found = (UInt64(own.number - first.number + 1), first.host(own.number))
+    }
+    guard let found else {
+      throw .unusable(
+        .nodeName, name,
+        "one of cluster.founders, a name that continues their numbering, or a node.id above theirs")
+    }
+    guard id == nil || id == "\(found.number)" else {
+      throw .contradiction(.nodeID, .clusterFounders, "\(name) is node \(found.number)")
+    }
+    return (NodeID(found.number), found.host)
+  }
+
+  private static func label(_ host: String) -> Substring {
+    IPAddress(host) == nil ? host.prefix { $0 != "." } : host[...]
+  }
+
+  var own: MemberPlace { place(id, host) }
+  var isFounder: Bool { id.number <= founderHosts.count }
+
+  var founders: [MemberPlace] {
+    founderHosts.enumerated().map { place(NodeID(UInt64($0.offset + 1)), $0.element) }
+  }
+
+  /// The replicas that scaling up would add first. They may outlive all founders' volumes.
+  var successors: [MemberPlace] {
+    guard let first = NumberedName(founderHosts[0]) else { return [] }
+    return (founderHosts.count..<founderHosts.count + Self.furtherReplicas).map {
+      place(NodeID(UInt64($0 + 1)), first.host(first.number + $0))
+    }
+  }
+
+  private func place(_ id: NodeID, _ host: String) -> MemberPlace {
+    MemberPlace(
+      id: id, peerAddress: "\(HostPort(host: host, port: ports.peer))",
+      clientAddress: "\(HostPort(host: host, port: ports.client))")
+  }
+}
+
+/// A host name such as `quoin-2.peers.example`.
+private struct NumberedName {
+  let stem: Substring
+  let number: Int
+  private let domain: Substring
+
+  init?(_ host: String) {
+    let label = host.prefix { $0 != "." }
+    let digits = label.reversed().prefix(while: \.isNumber).count
+    guard IPAddress(host) == nil, digits < 6, let number = Int(label.suffix(digits)) else {
+      return nil
+    }
+    (stem, self.number, domain) = (label.dropLast(digits), number, host.dropFirst(label.count))
+  }
+
+  func host(_ number: Int) -> String { "\(stem)\(number)\(domain)" }
+}

@@ -1,0 +1,110 @@
+import ClientProtocol
+internal import ClientServices
+import Determinism
+import Glibc
+import KeyValueStore
+import NIOCore
+import NodeRuntime
+import PeerProtocol
+import PeerSockets
+import RaftCore
+import RaftTypes
+import Replica
+
+/// Tells the replica, once a second, what only the process knows for its status. On the node's
+/// event loop.
+final class StatusReporter {
+  /// Why peers do not accept this node.
+  var rejections = SortedMap<NodeID, String>()
+  private(set) var lag = ReplicationLag()
+  private unowned let gateway: ClientGateway
+  private let loop: any EventLoop
+  private let host = ProcessFacts.hostName
+  private var next: Scheduled<Void>?
+
+  init(_ gateway: ClientGateway, on loop: any EventLoop) {
+    self.gateway = gateway
+    self.loop = loop
+  }
+
+  func start() {
+    report()
+    next = loop.assumeIsolated().scheduleTask(in: .seconds(1)) { [weak self] in self?.start() }
+  }
+
+  func stop() { next?.cancel() }
+
+  func note(_ failure: LinkFailure, of peer: NodeID) {
+    let cause: String? =
+      switch failure {
+      case .refused(.otherEpoch(let cluster)):
+        "it is in \(cluster.epochText); to join that, run kvctl setup --join TOKEN --reset"
+      case .refused(.otherCluster(let cluster)): "it belongs to cluster \(cluster)"
+      case .refused(.unknownMember): "this node is not a member; stop it, or add it again"
+      case .refused(.replacedDisk): "the cluster has another disk under this node's ID"
+      case .refused, .unsuitable, .unreachable: nil
+      }
+    rejections[peer] = cause.map { "\(NodeStatus.rejectedRemark) node \(peer.number): \($0)" }
+  }
+
+  /// The first rejection by a member.
+  var rejection: String? {
+    let members = gateway.replica?.replica.state.core.membership?.members
+    return rejections.first { members?[$0.0] != nil }?.1
+  }
+
+  private func report() {
+    guard let loop = gateway.replica else { return }
+    let now = time(nil)
+    var details = NodeDetails()
+    (details.host, details.version) = (host, ProcessFacts.version)
+    details.uptimeSeconds = ProcessFacts.uptimeSeconds
+    if let made = gateway.backups?.made, made > 0 {
+      details.backupAgeSeconds = UInt64(clamping: now - Int(clamping: made))
+    }
+    details.certificateSecondsLeft = gateway.security?.end.map { UInt64(max(0, $0 - Double(now))) }
+    if loop.replica.state.core.membership?.learners.contains(loop.replica.state.settings.id) == true
+    {
+      let applied = Int(clamping: loop.replica.state.store.appliedTime.milliseconds)
+      measureLag(lastEntryAge: .milliseconds(UInt64(clamping: now * 1000 - applied)))
+    } else {
+      lag = ReplicationLag()
+    }
+    details.lagMilliseconds = lag.current?.milliseconds
+    loop.offer(.details(details, remarks: rejection.map { [$0] } ?? []))
+  }
+
+  private func measureLag(lastEntryAge: TimeSpan) {
+    guard lag.tick(at: BootClock.now(), lastEntryAge: lastEntryAge) else { return }
+    gateway.services?.synchronize(timeout: .seconds(3600)) { [weak self] result in
+      self?.lag.probeEnded(succeeded: (try? result.get()) != nil, at: BootClock.now())
+    }
+  }
+}
+
+/// How far a learner may be behind, measured with linearizable reads: one that completes proves
+/// that the learner has every write that was acknowledged before it began. Entry timestamps could
+/// not tell an idle cluster from a broken link.
+struct ReplicationLag {
+  /// Nil until the first probe has had a tick's time.
+  private(set) var current: TimeSpan?
+  private var probeStart: Instant?
+  /// The start of the last probe that succeeded.
+  private var confirmed: Instant?
+  private var isOverdue = false
+
+  /// - Parameter lastEntryAge: the only bound while no probe has succeeded.
+  /// - Returns: whether to start a probe.
+  mutating func tick(at now: Instant, lastEntryAge: TimeSpan) -> Bool {
+    if isOverdue { current = confirmed.map { now.since($0) } ?? lastEntryAge }
+    isOverdue = true
+    guard probeStart == nil else { return false }
+    probeStart = now
+    return true
+  }
+
+  mutating func probeEnded(succeeded: Bool, at now: Instant) {
+    guard let start = probeStart.take(), succeeded else { return }
+    (confirmed, current, isOverdue) = (start, now.since(start), false)
+  }
+}

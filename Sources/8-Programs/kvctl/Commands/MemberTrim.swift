@@ -1,0 +1,31 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import ClusterBootstrap
+internal import RaftTypes
+
+struct MemberTrim: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "trim", abstract: "Remove all members above an ID, before scaling down.",
+    discussion: """
+      Run this before you stop the replicas. It is safe to repeat.
+
+      Examples:
+        kvctl member trim 3
+        kvctl member trim 3 --secret /etc/quoin-secret --endpoints quoin-0:7379
+      """)
+
+  @Argument(help: "The highest ID to keep.") var last: NodeText
+  @Option(help: ArgumentHelp("Authenticate as root with this cluster.secret.", valueName: "dir"))
+  var secret: String?
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    if let secret {
+      try Dialing.encrypt(ClientCertificates(rootOf: ClusterSecret(secret).authority()))
+    }
+    Interruption.watch()
+    try await MembershipPlan.trim(above: NodeID(last.number))
+      .run(connection.configuration(), monitor: TerminalMonitor()) { try Printer.print($0) }
+    try Printer.print("no member has an ID above \(last.number)")
+  }
+}

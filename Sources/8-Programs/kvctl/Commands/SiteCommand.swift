@@ -1,0 +1,75 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import Determinism
+internal import RaftTypes
+
+struct SiteCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "site",
+    abstract: "Move the cluster to a second site, planned or after a disaster.",
+    discussion: """
+      A second site consists of learners (kvctl setup --join TOKEN --learner). See \
+      docs/guides/SECOND-SITE.md.
+      """,
+    subcommands: [Switch.self, Promote.self])
+
+  fileprivate static func nodes(_ text: String) throws -> [NodeID] {
+    try (NodeList.parse(text, option: "kvctl site") ?? []).map { NodeID($0) }
+  }
+
+  struct Switch: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Make these members the voters, and all others learners.",
+      discussion: """
+        Both sites must be running. No write is lost, and the cluster keeps serving. If the \
+        command is interrupted, repeat it.
+
+        Examples:
+          kvctl site switch 4,5,6
+        """)
+
+    @Argument(help: ArgumentHelp("IDs of the new voters.", valueName: "id,…")) var voters: String
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+      let nodes = try SiteCommand.nodes(voters)
+      Interruption.watch()
+      try await MembershipPlan.voters(nodes)
+        .run(connection.configuration(), monitor: TerminalMonitor()) { try Printer.print($0) }
+      try Printer.print("the voters are " + nodes.map { "\($0)" }.joined(separator: ", "))
+    }
+  }
+
+  struct Promote: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Continue from the surviving nodes after the voters' site is lost.",
+      discussion: """
+        Run this as root on one survivor, while all survivors are running. The lost site must be \
+        stopped and stay stopped: nothing else keeps it from serving too. The command compares the \
+        survivors' logs, shows the last write, begins a new epoch, and prints the command for the \
+        other survivors.
+
+        Examples:
+          kvctl site promote 4,5,6
+        """)
+
+    @Argument(help: ArgumentHelp("IDs of all survivors.", valueName: "id,…")) var survivors: String
+    @OptionGroup var place: ClusterDirectory
+    @Flag(help: "Do not ask for confirmation.") var yes = false
+
+    func run() async throws {
+      let named = try SiteCommand.nodes(survivors)
+      let local = try LocalNode.all(in: place.ofMember)
+      guard let node = local.first(where: { named.contains(NodeID($0.id)) }) ?? local.first else {
+        throw CommandFailure(
+          "\(place.ofMember) holds no node: run this on a survivor's machine", status: .usage)
+      }
+      let promotion = try await SitePromotion(node, survivors: named)
+      try Printer.print(promotion.summary)
+      if !yes {
+        try Terminal.confirm(epoch: promotion.plan.nextCluster.epoch, "Is the lost site stopped?")
+      }
+      try await Printer.print(promotion.run())
+    }
+  }
+}
