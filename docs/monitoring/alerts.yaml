@@ -133,3 +133,11 @@ groups:
         annotations:
           summary: Another host on the network is using the virtual IP.
           action: "Identify the host with kvctl vip observe, and remove the address from it."
+
+      - alert: QuoinLearnerLags
+        expr: quoin_learner_lag_seconds > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The learner {{ $labels.instance }} may lack the last {{ $value | humanizeDuration }} of writes."
+          action: "Check the link between the sites, and kvctl status on both. A promotion now would lose those writes."

@@ -9,26 +9,16 @@ import tempfile
 import time
 
 from nspawn import Failed, Machine, prepare_network, wait_until
-from runbook import PASSWORD, Runbook
+from runbook import PASSWORD, Runbook, expect, rejected
+from site_drill import SiteDrill
 
-_ADDRESSES = {"n1": 1, "n2": 2, "n3": 3, "n4": 4, "laptop": 50}
+_ADDRESSES = {
+    "n1": "0.1", "n2": "0.2", "n3": "0.3", "n4": "0.4", "laptop": "0.50",
+    "s4": "1.4", "s5": "1.5", "s6": "1.6",
+}  # fmt: skip
 _VIP = "10.0.0.100"
 _CONFIGURATION = "/etc/quoin/node.yaml"
 _INSTALL = "apt install ./quoin_*.deb"
-
-
-def expect(text: str, *parts: str) -> None:
-    for part in parts:
-        if part not in text:
-            raise Failed(f"expected '{part}' in:\n{text}")
-
-
-def rejected(machine: Machine, command: str, *parts: str) -> None:
-    result = machine.run(command, PASSWORD + "\n")
-    print(f"{machine.name}# {command}\n    {result.text.strip()}", flush=True)
-    if result.status == 0:
-        raise Failed(f"{command} succeeded")
-    expect(result.text, *parts)
 
 
 class Drills:
@@ -37,10 +27,10 @@ class Drills:
         self._offsite = work / "offsite"
         self._offsite.mkdir()
         self.machines = {
-            name: Machine(name, f"10.0.0.{number}", options.image, work, self._offsite)
+            name: Machine(name, f"10.0.{number}", options.image, work, self._offsite)
             for name, number in _ADDRESSES.items()
         }
-        self.n1, self.n2, self.n3, self.n4, self.laptop = self.machines.values()
+        self.n1, self.n2, self.n3, self.n4, self.laptop, *self.second_site = self.machines.values()
         self.nodes = (self.n1, self.n2, self.n3)
         self.book = Runbook(options.docs, self.machines)
         self._writes = 0
@@ -191,6 +181,15 @@ class Drills:
         self.settled()
         self.book.run("When the cluster does not serve")
 
+    def sites(self) -> None:
+        for machine in self.second_site:
+            self.replace(machine)
+        SiteDrill(self.book, self.nodes, self.second_site, self.laptop).run()
+        self.n1.must("kvctl member trim 3")
+        for machine in self.second_site:
+            machine.destroy()
+        self.settled()
+
     def disaster(self) -> None:
         # A node backs up its log when it stops.
         self.n1.must("systemctl restart quoin-kvnode")
@@ -252,6 +251,7 @@ def main() -> None:
             drills.machines_come_and_go()
             drills.credentials()
             drills.packages()
+            drills.sites()
             drills.disaster()
             if options.previous:
                 drills.upgrade(options.previous)

@@ -1,4 +1,4 @@
-"""Debian machines with real systemd: systemd-nspawn on overlays of one image, on one bridge."""
+"""Debian machines with real systemd: systemd-nspawn on overlays of one image, on two bridges."""
 
 import contextlib
 import os
@@ -10,7 +10,8 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-_BRIDGE = "lab0"
+# One bridge for each: 10.0.0.0/24 and 10.0.1.0/24.
+SITES = ("site0", "site1")
 _PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -40,7 +41,8 @@ def _host(*words: object) -> None:
 def prepare_network() -> None:
     """The caller has mount and network namespaces of its own."""
     _host("mount", "-t", "tmpfs", "run", "/run")
-    _host("ip", "link", "add", _BRIDGE, "up", "type", "bridge")
+    for site in SITES:
+        _host("ip", "link", "add", site, "up", "type", "bridge")
 
 
 class Machine:
@@ -106,11 +108,13 @@ class Machine:
 
     def _make_network(self) -> None:
         _host("ip", "netns", "add", self.name)
-        _host("ip", "link", "add", self.name, "up", "master", _BRIDGE, "type", "veth",
+        site = SITES[int(self.address.split(".")[2])]
+        _host("ip", "link", "add", self.name, "up", "master", site, "type", "veth",
               "peer", "eth0", "netns", self.name)  # fmt: skip
         _host("ip", "-n", self.name, "address", "add", f"{self.address}/24", "dev", "eth0")
         for link in ("lo", "eth0"):
             _host("ip", "-n", self.name, "link", "set", link, "up")
+        _host("ip", "-n", self.name, "route", "add", "10.0.0.0/16", "dev", "eth0")
 
     def start(self, command: str) -> "subprocess.Popen[str]":
         """Runs a shell command as root, in root's home."""

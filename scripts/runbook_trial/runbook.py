@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from nspawn import Failed, Machine
 
-_PAGES = ("getting-started/INSTALL.md", "guides/OPERATIONS.md")
+_PAGES = ("getting-started/INSTALL.md", "guides/OPERATIONS.md", "guides/SECOND-SITE.md")
 _COMMAND = re.compile(r"(\w+)[#$] (.+)")
 # Typed at every prompt.
 PASSWORD = "correct-horse"
@@ -34,13 +34,18 @@ class Runbook:
                     raise Failed(f"'{line}' has no prompt")
                 self._sections.setdefault(heading, []).append((found[1], found[2]))
 
-    def steps(self, heading: str) -> Iterator[str]:
-        """Runs a section's commands one by one, and yields what each has printed."""
+    def steps(self, heading: str, confirmation: str | None = None) -> Iterator[str]:
+        """Runs a section's commands one by one, and yields what each has printed.
+
+        With `confirmation`, the first one runs on a terminal, where that is typed.
+        """
         print(f"==> {heading}", flush=True)
         for name, command in self._sections[heading]:
             typed = self._completed(command)
             print(f"{name}# {typed}", flush=True)
-            text = self._machines[name].must(typed, PASSWORD + "\n")
+            line = typed if confirmation is None else f"script -qec '{typed}' /dev/null"
+            text = self._machines[name].must(line, (confirmation or PASSWORD) + "\n")
+            confirmation = None
             if not typed.startswith("apt "):
                 print("".join(f"    {line}\n" for line in text.splitlines()), end="", flush=True)
             self._printed = [line.strip() for line in text.splitlines()] + self._printed
@@ -61,9 +66,23 @@ class Runbook:
         for line in self._printed:
             if line.startswith(start):
                 self._printed.remove(line)
-                return line + rest
+                return line.removesuffix(rest) + rest
         raise Failed(f"kvctl has printed no line that begins with '{start}'")
 
     @property
     def unused(self) -> list[str]:
         return [heading for heading in self._sections if heading not in self._done]
+
+
+def expect(text: str, *parts: str) -> None:
+    for part in parts:
+        if part not in text:
+            raise Failed(f"expected '{part}' in:\n{text}")
+
+
+def rejected(machine: Machine, command: str, *parts: str) -> None:
+    result = machine.run(command, PASSWORD + "\n")
+    print(f"{machine.name}# {command}\n    {result.text.strip()}", flush=True)
+    if result.status == 0:
+        raise Failed(f"{command} succeeded")
+    expect(result.text, *parts)
