@@ -193,6 +193,17 @@ struct ClusterRoutesTests {
     }
   }
 
+  @Test(
+    "routes that respond without the node reject an invalid timeout too",
+    arguments: ["/v1/status", "/v1/vip", "/v1/vip/history"])
+  func invalidTimeout(path: String) throws {
+    for (timeout, status) in [("60000", 200), ("60001", 400), ("0", 400), ("soon", 400)] {
+      let talk = try Conversation()
+      try talk.request("GET", "\(path)?timeout_ms=\(timeout)")
+      #expect(try talk.response().status == status)
+    }
+  }
+
   @Test("every route of the table is reached by its own method and path")
   func table() throws {
     for route in Routes.table {

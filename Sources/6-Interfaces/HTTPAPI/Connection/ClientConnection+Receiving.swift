@@ -277,6 +277,8 @@ extension ClientConnection {
         }
       case .answers(let answer):
         try request.checkReservations(for: nil)
+        // Any timeout is met here, but an invalid one is rejected as on every other route.
+        _ = try request.timeout(server.limits)
         newest.state = .answered(.own(request, answer))
         settle()
       case .downloads(let wish):
