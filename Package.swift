@@ -265,7 +265,7 @@ let package = Package(
         "page.html", "page.css", "page.js", "addresses.js", "cluster.js", "coordination.js",
         "difference.js", "draw.js", "editor.js", "events.js", "keys.js", "leases.js", "live.js",
         "locks.js", "members.js", "question.js", "sessions.js", "text.js", "tree.js", "versions.js",
-      ].map { "Dashboard/\($0)" }),
+      ].map { "Dashboard/\($0)" } + ["OpenAPI/schemas.json"]),
     module(
       "EtcdAPI", on: .interfaces,
       uses: vocabulary + ["ClientProtocol", "ClientServices", "JSONText", "KeyValueStore"],

@@ -97,6 +97,7 @@ extension Scenario {
     defer { feed.exchange.close() }
     #expect(try await feed.next().nodes.list.count == 3)
     #expect(try await http.call("GET", "/").service.text == "quoin")
+    #expect(try await http.call("GET", "/openapi.json").openapi.text == "3.1.0")
     let page = try await http.send("GET", "/", headers: ["Accept": "text/html"])
     #expect(page.text.contains("dashboard/page.js"))
     let script = try await http.send("GET", "/dashboard/page.js")

@@ -85,6 +85,8 @@ package struct Limits: Hashable, Sendable {
   /// Bytes of a response's head, its `Allow` apart: the names of all fields are 330, a date 29,
   /// each of at most nine numbers 20, and the dashboard's policy 190.
   static let responseHeadBytes = 768
+  /// Longest value that the OpenAPI document keeps on one line: with its name, it fits a screen.
+  static let openAPIColumns = 88
   /// Longest `Idempotency-Key`, and longest name of a lock, an office or a user.
   static let nameBytes = 1024
   /// Shortest life of a lease: it outlives a lost packet that is sent again.

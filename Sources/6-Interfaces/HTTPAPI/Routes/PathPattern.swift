@@ -28,6 +28,12 @@ struct PathPattern: Sendable, CustomStringConvertible {
     place = bytes[open...close].elementsEqual("{key}".utf8) ? .rest : .segment
   }
 
+  /// The name in braces, if the pattern has one.
+  var parameterName: String? {
+    let braced = description.utf8.dropFirst(head.count).dropLast(tail.count)
+    return place == .none ? nil : String(braced.dropFirst().dropLast())
+  }
+
   /// Whether it names a key, which is never empty.
   var namesKey: Bool { place == .rest }
   var endsWithKey: Bool { namesKey && tail.isEmpty }

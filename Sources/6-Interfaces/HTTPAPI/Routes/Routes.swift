@@ -6,7 +6,7 @@ enum Routes {
     KeyRoutes.all + RangeRoutes.all + TransactionRoutes.all + WatchRoutes.all + LeaseRoutes.all
     + LockRoutes.all + ElectionRoutes.all + WebSessionRoutes.all + ClusterRoutes.all
     + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + AddressRoutes.all + ServiceRoutes.all
-    + RightsRoutes.all + MomentRoutes.all + NodeRoutes.all + EtcdRoutes.all
+    + RightsRoutes.all + MomentRoutes.all + NodeRoutes.all + OpenAPIRoutes.all + EtcdRoutes.all
 
   private static let keyPrefix: StaticString = "/v1/kv/"
 
