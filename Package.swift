@@ -262,9 +262,13 @@ let package = Package(
       ],
       outside: nio,
       embeds: [
-        "page.html", "page.css", "page.js", "addresses.js", "cluster.js", "coordination.js",
-        "difference.js", "draw.js", "editor.js", "events.js", "keys.js", "leases.js", "live.js",
-        "locks.js", "members.js", "question.js", "sessions.js", "text.js", "tree.js", "versions.js",
+        "page.html", "page.css", "page.js", "access.js", "addresses.js", "api.js", "banner.js",
+        "changes.js", "chart.js", "coordination.js", "dialog.js", "diff.js", "dom.js", "editor.js",
+        "encoding.js", "events.js", "format.js", "graphs.js", "health.js", "history.js", "keys.js",
+        "leases.js", "list.js", "locks.js", "login.js", "membership.js", "metrics.js",
+        "navigation.js", "nodes.js", "permissions.js", "ranges.js", "roles.js", "state.js",
+        "stream.js", "summary.js", "throttle.js", "timeline.js", "tree.js", "users.js",
+        "websessions.js",
       ].map { "Dashboard/\($0)" } + ["OpenAPI/schemas.json"]),
     module(
       "EtcdAPI", on: .interfaces,

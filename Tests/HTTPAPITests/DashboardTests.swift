@@ -57,7 +57,8 @@ struct DashboardTests {
   func elements() {
     let page = String(decoding: DashboardFile.page.bytes, as: UTF8.self)
     for file in DashboardFile.allCases {
-      for match in String(decoding: file.bytes, as: UTF8.self).matches(of: /by\("([a-z-]+)"\)/) {
+      let text = String(decoding: file.bytes, as: UTF8.self)
+      for match in text.matches(of: /(?:byId|setText)\("([a-z-]+)"/) {
         #expect(page.contains("id=\"\(match.output.1)\""), "\(file.rawValue): \(match.output.1)")
       }
     }

@@ -1,47 +1,60 @@
-// Addresses for services: who holds each, who cannot and why, and moving one.
+// The table of service addresses.
 
-import { action, cell, draw, make } from "./draw.js";
-import { post } from "./live.js";
-import { question } from "./question.js";
-import { by, moment, number } from "./text.js";
+import { post } from "./api.js";
+import { choice, confirmAction } from "./dialog.js";
+import { action, actionsCell, badge, byId, cell, make, render } from "./dom.js";
+import { plural, timestamp } from "./format.js";
+import { serviceHealth } from "./health.js";
+import { user } from "./permissions.js";
 
-export function showAddresses(status, services) {
-  by("services").hidden = !services.addresses.length;
-  draw(by("addresses").tBodies[0], services.addresses.map((line) => row(line, status, services)));
-  draw(by("obstacles"), services.nodes.flatMap(({ node, health }) => health
-    .filter(({ state }) => state !== "healthy")
-    .map(({ address, state, remark }) => {
-      const verb = state === "failing" ? "fails the check of" : "cannot hold";
-      return make("li", {}, `Node ${node} ${verb} ${address}: ${remark}`);
-    })));
+export function showAddresses(state) {
+  const addresses = state.services?.addresses ?? [];
+  byId("services").hidden = !addresses.length;
+  render(byId("addresses").tBodies[0], addresses.map((service) => row(service, state)));
 }
 
-function row(line, status, services) {
-  const others = status.nodes.map((node) => node.id)
-    .filter((id) => id !== line.holder && (!line.nodes.length || line.nodes.includes(id)));
+function row(service, { status, services, servicesError, isStale }) {
+  const { address, holder, nodes } = service;
+  const { level, label, reports } = serviceHealth(service, services);
+  const isOutdated = isStale || Boolean(servicesError);
+  const targets = status.nodes.map((node) => node.id)
+    .filter((id) => id !== holder && (!nodes.length || nodes.includes(id)));
   return make(
-    "tr", { "data-key": line.address, "data-reachable": line.holder ? "yes" : "no" },
-    make("td", {}, line.address),
-    make("td", {}, `${line.name} (${line.policy})`),
-    cell("holder", [line.holder ? `node ${line.holder}` : "nobody", line.moving && ", moving"]),
-    cell("since", line.holder ? moment(line.since_ms) : "–"),
-    cell("may fail", number(line.may_fail), "number"),
-    make("td", {}, others.length > 0
-      && action("Move", `Move ${line.address}`, () => move(line.address, others, services))));
+    "tr", { "data-key": address, "data-stale": isOutdated && "" },
+    make("td", { class: "title" }, make("strong", {}, service.name), make("small", {}, address)),
+    cell("Status", isOutdated ? badge(`Was ${label.toLowerCase()}`) : badge(label, level)),
+    cell(
+      "Holder", holder ? `node ${holder}` : "none",
+      holder && make("small", {}, `since ${timestamp(service.since_ms)}`)),
+    cell("Policy", service.policy),
+    cell("Tolerates", plural(service.may_fail, "failure")),
+    make(
+      "td", { "data-name": "Health check", class: "wide" }, service.check ?? "none",
+      failures(reports)),
+    actionsCell(user.isRoot && targets.length > 0
+      && action("Move", `Move ${address}`, () => move(address, targets, services))));
 }
 
-function move(address, others, services) {
-  const options = others.map((id) => {
+/** Nodes usually fail for the same reason, which is shown once. */
+function failures(reports) {
+  const failing = reports.filter(({ state }) => state !== "healthy");
+  return [...new Set(failing.map(({ remark }) => remark))].map((remark) => {
+    const ids = failing.filter((one) => one.remark === remark).map(({ node }) => node);
+    return make("small", {}, `${ids.length > 1 ? "nodes" : "node"} ${ids.join(", ")}: ${remark}`);
+  });
+}
+
+function move(address, targets, services) {
+  const options = targets.map((id) => {
     const node = services.nodes.find((one) => one.node === id);
     const health = node?.health.find((one) => one.address === address);
-    const state = node?.drained ? "drained" : health?.state ?? "has not offered itself";
-    return make("option", { value: id }, `node ${id}: ${state}`);
+    return [id, `node ${id} (${node?.drained ? "drained" : health?.state ?? "not eligible"})`];
   });
-  question({
+  confirmAction({
     title: `Move ${address}`,
-    text: "The node gets it as soon as it can hold it. Connections to the address break then.",
+    text: "The address moves as soon as the node can hold it. Open connections to it will break.",
     verb: "Move",
-    fields: [make("label", {}, "To", make("select", { name: "to" }, options))],
-    act: ({ to }) => post(`v1/addresses/${address}/move`, { to: Number(to) }),
+    fields: [choice("Target node", "to", options)],
+    run: ({ to }) => post(`v1/addresses/${address}/move`, { to: Number(to) }),
   });
 }

@@ -1,40 +1,24 @@
-// The lists of leases, locks and sessions. Each is read only while it is unfolded.
+// The Coordination view: locks, leases and web sessions, as far as the user may read them.
 
-import { button, draw, make } from "./draw.js";
+import { byId } from "./dom.js";
 import { readLeases } from "./leases.js";
-import { paced } from "./live.js";
+import { pagedList } from "./list.js";
 import { readLocks } from "./locks.js";
-import { readSessions } from "./sessions.js";
-import { by } from "./text.js";
+import { allKeys, canRead } from "./permissions.js";
+import { readSessions, sessionKeys } from "./websessions.js";
 
-const page = 25;
-
-/** Returns what reads the lists again. */
-export function showCoordination() {
+export function coordinationView() {
   const lists = [
-    list(by("locks"), readLocks), list(by("leases"), readLeases), list(by("sessions"), readSessions),
+    pagedList(byId("locks"), readLocks),
+    pagedList(byId("leases"), readLeases),
+    pagedList(byId("sessions"), readSessions),
   ];
-  return () => lists.forEach((refresh) => refresh());
-}
-
-/** @param read gets how many rows are wanted, and gives `rows`, a `remark`, and if there are `more` */
-function list(fold, read) {
-  let wanted = page;
-  const showMore = () => {
-    wanted += page;
-    refresh.now();
+  return {
+    open() {
+      byId("leases").hidden = !canRead(allKeys);
+      byId("sessions").hidden = !canRead(sessionKeys);
+      for (const refresh of lists) refresh.now();
+    },
+    refresh: () => lists.forEach((refresh) => refresh()),
   };
-  const refresh = paced(async () => {
-    if (!fold.open) return;
-    const { rows = [], remark, more } =
-      await read(wanted).catch((error) => ({ remark: error.message }));
-    draw(fold.lastElementChild, [
-      make("p", { class: "quiet" }, remark),
-      make("ul", { class: "cards" }, rows),
-      more && button({}, showMore, "Show more"),
-    ]);
-  });
-  fold.addEventListener("toggle", refresh.now);
-  fold.addEventListener("input", refresh.now);
-  return refresh;
 }

@@ -1,83 +1,88 @@
-// One key in an editor that never overwrites what somebody else wrote meanwhile.
+// The key editor. It writes with compare-and-swap, so it never overwrites a concurrent change.
 
-import { post } from "./live.js";
-import { question } from "./question.js";
-import { by, named, number, readable } from "./text.js";
-import { versions } from "./versions.js";
+import { post } from "./api.js";
+import { confirmAction } from "./dialog.js";
+import { byId, setText } from "./dom.js";
+import { bytesOf, copyField, displayField } from "./encoding.js";
+import { capitalized, number } from "./format.js";
+import { historyRows } from "./history.js";
+import { canWrite } from "./permissions.js";
+import { keyRange } from "./ranges.js";
 
 /**
- * @param item as the API gave it; for a new key, only the `key` to begin with
- * @param changed is called after each attempt to write
+ * @param item from the API; for a new key, only the suggested `key`
+ * @param onWrite called after each attempt to write
  */
-export function edit(item, changed) {
+export function edit(item, onWrite) {
   const isNew = !item.version;
-  by("editor-title").textContent = isNew ? "New key" : "Edit key";
-  by("edit-key").value = readable(item, "key");
-  by("edit-key").readOnly = !isNew;
-  setValue(readable(item, "value"), item.value_b64 === undefined);
-  by("edit-note").textContent = isNew ? "" : facts(item);
-  by("edit-error").textContent = "";
-  by("edit").onsubmit = (event) => {
+  const isWritable = isNew || canWrite(keyRange(bytesOf(item, "key")));
+  setText("editor-title", isNew ? "New key" : isWritable ? "Edit key" : "View key");
+  byId("edit-key").value = displayField(item, "key");
+  byId("edit-key").readOnly = !isNew;
+  setValue(displayField(item, "value"), isWritable && item.value_b64 === undefined);
+  setText("edit-note", isNew ? "" : describe(item, isWritable));
+  setText("edit-error", "");
+  byId("edit").onsubmit = (event) => {
     event.preventDefault();
-    if (by("edit-value").readOnly) return;
-    // A put without the lease would make the key stay for ever.
-    change(item, "put", { value: by("edit-value").value, lease: item.lease })
-      .catch((error) => { by("edit-error").textContent = error.message; })
-      .finally(changed);
+    if (byId("edit-value").readOnly) return;
+    // A put without the lease would detach the key from it.
+    write(item, "put", { value: byId("edit-value").value, lease: item.lease })
+      .catch((error) => setText("edit-error", capitalized(error.message)))
+      .finally(onWrite);
   };
-  by("delete").hidden = isNew;
-  by("delete").onclick = () => question({
+  byId("delete").hidden = isNew || !isWritable;
+  byId("delete").onclick = () => confirmAction({
     title: "Delete this key?",
-    text: readable(item, "key"),
+    text: displayField(item, "key"),
     verb: "Delete",
-    act: () => change(item, "delete").finally(changed),
+    isDestructive: true,
+    run: () => write(item, "delete").finally(onWrite),
   });
-  by("cancel").onclick = () => by("editor").close();
-  offerHistory(item);
-  by("editor").showModal();
-  (isNew ? by("edit-key") : by("edit-value")).focus();
+  byId("close").onclick = () => byId("editor").close();
+  offerHistory(item, isWritable);
+  byId("editor").showModal();
+  (isNew ? byId("edit-key") : byId("edit-value")).focus();
 }
 
-function setValue(text, isText = true) {
-  by("edit-value").value = text;
-  by("edit-value").readOnly = !isText;
-  by("save").hidden = !isText;
-  by("edit-value").focus();
+function setValue(text, isEditable = true) {
+  byId("edit-value").value = text;
+  byId("edit-value").readOnly = !isEditable;
+  byId("save").hidden = !isEditable;
+  byId("edit-value").focus();
 }
 
-const facts = (item) => [
-  `Written ${item.version === 1 ? "once" : `${number(item.version)} times`},`,
-  `last at revision ${number(item.mod_revision)}.`,
-  item.lease && `It ends with lease ${item.lease}.`,
-  item.value_b64 && "Its bytes are no text, so it is only shown.",
+const describe = (item, isWritable) => [
+  `Version ${number(item.version)}, modified at revision ${number(item.mod_revision)}.`,
+  item.lease && `Attached to lease ${item.lease}.`,
+  item.value_b64 && "The value is not UTF-8 and cannot be edited here.",
+  !isWritable && "You have read-only access.",
 ].filter(Boolean).join(" ");
 
-/** Does a step of a transaction if the key still is as it was when the editor opened. */
-async function change(item, step, members = {}) {
-  const key = item.version ? named(item, "key") : { key: by("edit-key").value };
+async function write(item, operation, fields = {}) {
+  const key = item.version ? copyField(item, "key") : { key: byId("edit-key").value };
   const condition = item.version ? { mod_revision: item.mod_revision } : { version: 0 };
-  const answer = await post("v1/txn", {
+  const { succeeded } = await post("v1/txn", {
     compare: [{ ...key, relation: "equal", ...condition }],
-    success: [{ [step]: { ...key, ...members } }],
+    success: [{ [operation]: { ...key, ...fields } }],
   });
-  if (!answer.succeeded) {
+  if (!succeeded) {
     throw new Error(item.version
-      ? "Somebody changed this key since you opened it. Copy what you need, close, and open it again."
-      : "There is such a key already.");
+      ? "The key was modified after you opened it. Copy your changes, then close and reopen it."
+      : "The key already exists.");
   }
-  by("editor").close();
+  byId("editor").close();
 }
 
-function offerHistory(item) {
-  // A list of its own: rows that come late for the key before go nowhere.
-  const list = by("versions").cloneNode();
-  by("versions").replaceWith(list);
-  const fold = by("past");
-  fold.hidden = !item.version;
-  fold.open = false;
-  fold.ontoggle = async () => {
-    if (!fold.open) return;
-    fold.ontoggle = null;
-    for await (const row of versions(item, setValue)) list.append(row);
+function offerHistory(item, isWritable) {
+  // A new list, so that late rows of the previous key go to a detached element.
+  const list = byId("versions").cloneNode();
+  byId("versions").replaceWith(list);
+  const details = byId("history");
+  details.hidden = !item.version;
+  details.open = false;
+  details.ontoggle = async () => {
+    if (!details.open) return;
+    details.ontoggle = null;
+    for await (const row of historyRows(item, isWritable && setValue)) list.append(row);
   };
 }

@@ -1,61 +1,107 @@
-// What happened lately, the newest first.
+// Failovers and membership events: those that the cluster recorded, and those seen by this page.
 
-import { make } from "./draw.js";
-import { ask } from "./live.js";
-import { by, moment } from "./text.js";
+import { duration } from "./format.js";
 
-let leaderLost = 0;
+const maxEvents = 100;
+const reasons = {
+  lost: "the holder was lost",
+  unhealthy: "the holder was unhealthy",
+  asked: "requested by an operator",
+  policy: "placement policy",
+};
 
-export function note(text, time = Date.now()) {
-  const list = by("events");
-  const datetime = new Date(time).toISOString();
-  list.insertBefore(
-    make("li", {}, make("time", { datetime }, moment(time)), make("span", {}, text)),
-    [...list.children].find((entry) => entry.firstChild.dateTime <= datetime) ?? null);
-  while (list.children.length > 50) list.lastElementChild.remove();
+let observed = [];
+/** The leaderships that this page has seen, as `{ node, term, from, until }`. */
+let terms = [];
+let previous = null;
+
+function record(level, text) {
+  observed = [...observed.slice(-maxEvents), { time: Date.now(), level, text }];
 }
 
-/** Tells of service addresses that have changed hands. */
-export function noteHolders(before, after) {
-  for (const { address, name, holder, since_ms } of after) {
-    const old = before.find((one) => one.address === address);
-    if (holder === (old?.holder ?? null)) continue;
-    if (holder) note(`Node ${holder} took ${address} (${name})`, since_ms);
-    else note(`Nobody holds ${address} (${name})`);
-  }
+export function observe(status) {
+  if (status === previous) return;
+  observeLeader(status);
+  if (previous) observeNodes(previous.nodes, status.nodes);
+  previous = status;
 }
 
-/** Tells in what two statuses of the cluster differ. */
-export function noteChanges(before, after, now) {
-  if (before.leader && !after.leader) {
-    leaderLost = now;
-    note(`Node ${before.leader} leads no more`);
-  } else if (after.leader && after.leader !== before.leader) {
-    const gap = before.leader ? "" : `, after ${((now - leaderLost) / 1000).toFixed(1)} s without a leader`;
-    note(`Node ${after.leader} leads${leaderLost || before.leader ? gap : ""}`);
-  } else if (after.term > before.term && after.leader) {
-    note(`Node ${after.leader} was elected again`);
-  }
-  for (const node of after.nodes) {
-    const old = before.nodes.find((one) => one.id === node.id);
-    if (!old) note(`Node ${node.id} came`);
-    else if (old.reachable !== node.reachable) {
-      note(node.reachable ? `Node ${node.id} answers again` : `Node ${node.id} does not answer`);
-    } else if (old.standing !== node.standing) note(`Node ${node.id} is ${node.standing} now`);
-  }
-  for (const node of before.nodes) {
-    if (!after.nodes.some((one) => one.id === node.id)) note(`Node ${node.id} left`);
-  }
+function observeLeader({ leader, term }) {
+  const last = terms.at(-1);
+  const isOngoing = last && !last.until;
+  if (isOngoing ? last.node === leader && last.term === term : !leader) return;
+  const now = Date.now();
+  if (isOngoing) last.until = now;
+  if (!leader) return record("bad", `Lost the leader, node ${last.node}`);
+  terms = [...terms.slice(-maxEvents), { node: leader, term, from: now }];
+  if (!previous) return;
+  const gap = last && !isOngoing ? `, after about ${duration(now - last.until)} without one` : "";
+  record("accent", `Node ${leader} became the leader in term ${term}${gap}`);
 }
 
-/** Who held the address before this page was opened. */
-export async function notePast() {
-  try {
-    const { claims } = await ask("v1/vip/history");
-    for (const claim of claims.slice(-5)) {
-      note(`Node ${claim.node} took the address`, claim.held_ms ?? claim.claimed_ms);
+function observeNodes(before, after) {
+  for (const { id, reachable, standing } of after) {
+    const old = before.find((node) => node.id === id);
+    if (!old) record("accent", `Node ${id} was added`);
+    else if (old.reachable && !reachable) record("bad", `Node ${id} became unreachable`);
+    else if (!old.reachable && reachable) record("good", `Node ${id} is reachable again`);
+    else if (old.standing !== standing) {
+      record("accent", `Node ${id} changed from ${old.standing} to ${standing}`);
     }
-  } catch {
-    // A cluster without an address has no such past.
   }
+  for (const { id } of before) {
+    if (!after.some((node) => node.id === id)) record("accent", `Node ${id} was removed`);
+  }
+}
+
+/** Who held what and when: a lane for the leader, the VIP and each service address. */
+export function lanes({ claims, services, status }) {
+  const vip = claims.filter((claim) => claim.held_ms).map((claim) => ({
+    node: claim.node,
+    term: claim.term,
+    from: claim.held_ms,
+    // A holder that crashed has recorded no release.
+    until: claim.released_ms ?? claims.find(({ term }) => term > claim.term)?.claimed_ms
+      ?? (status.leader ? undefined : terms.at(-1)?.until),
+  }));
+  return [
+    { name: "Leader", periods: leaderships(claims) },
+    { name: "Virtual IP", subject: "The virtual IP", periods: vip },
+    ...(services?.addresses ?? []).map((service) => ({
+      name: service.name,
+      subject: `${service.name} (${service.address})`,
+      periods: [
+        ...service.history.map(({ node, reason, from_ms, until_ms }) =>
+          ({ node, reason, from: from_ms, until: until_ms })),
+        service.holder && { node: service.holder, reason: service.reason, from: service.since_ms },
+      ].filter(Boolean),
+    })),
+  ].filter(({ periods }) => periods.length);
+}
+
+/** Every new leader claims the VIP, so the claims show terms from before the page was opened. */
+function leaderships(claims) {
+  const byTerm = new Map(claims.map(({ node, term, claimed_ms }) =>
+    [term, { node, term, from: claimed_ms }]));
+  for (const seen of terms) {
+    const from = byTerm.get(seen.term)?.from ?? seen.from;
+    byTerm.set(seen.term, { ...seen, from });
+  }
+  return [...byTerm.values()].sort((a, b) => a.term - b.term).map((period, index, all) => {
+    const until = Math.min(period.until ?? Infinity, all[index + 1]?.from ?? Infinity);
+    return { ...period, until: Number.isFinite(until) ? until : undefined };
+  });
+}
+
+/** Newest first. */
+export function events(allLanes) {
+  const moves = allLanes.filter(({ subject }) => subject).flatMap(({ subject, periods }) =>
+    periods.map(({ node, from, reason, term }, index) => {
+      const old = periods[index - 1]?.node;
+      const move = old && old !== node ? `moved from node ${old} to` : "was assigned to";
+      const cause = term ? ` in term ${term}` : reasons[reason] ? `: ${reasons[reason]}` : "";
+      const level = ["lost", "unhealthy"].includes(reason) ? "warn" : "accent";
+      return { time: from, level, text: `${subject} ${move} node ${node}${cause}` };
+    }));
+  return [...observed, ...moves].sort((a, b) => a.time - b.time).reverse().slice(0, maxEvents);
 }

@@ -1,38 +1,64 @@
-// The dashboard: one page over the same API that everybody uses (docs/guides/DASHBOARD.md).
+// The dashboard's entry point. It uses only the public API (docs/guides/DASHBOARD.md).
 
+import { accessView } from "./access.js";
 import { showAddresses } from "./addresses.js";
-import { showCluster } from "./cluster.js";
-import { showCoordination } from "./coordination.js";
-import { noteHolders } from "./events.js";
-import { showKeys } from "./keys.js";
-import { ask, paced } from "./live.js";
-import { showMembers } from "./members.js";
-import { by } from "./text.js";
+import { showBanner } from "./banner.js";
+import { coordinationView } from "./coordination.js";
+import { byId, setText } from "./dom.js";
+import { observe } from "./events.js";
+import { showGraphs } from "./graphs.js";
+import { keysView } from "./keys.js";
+import { authenticate } from "./login.js";
+import { navigate } from "./navigation.js";
+import { showNodes } from "./nodes.js";
+import { loadPermissions, user } from "./permissions.js";
+import { commitIndex, state, trackCluster } from "./state.js";
+import { showSummary } from "./summary.js";
+import { showTimeline } from "./timeline.js";
 
-let status = null;
-let services = { addresses: [], nodes: [] };
+// Unlike a token, Basic credentials and certificates stay valid when permissions change.
+const permissionsInterval = 10_000;
+const retryInterval = 1000;
+// On a healthy cluster the permissions arrive well within this; without a quorum they do not.
+const startupDelay = 1000;
 
-// Addresses have no events of their own: they are read when the cluster speaks.
-const readServices = paced(async () => {
-  try {
-    const fresh = await ask("v1/addresses");
-    noteHolders(services.addresses, fresh.addresses);
-    services = fresh;
-    by("addresses-error").textContent = "";
-    showMembers(status, services);
-    showAddresses(status, services);
-  } catch (error) {
-    by("addresses-error").textContent = `This may be out of date: ${error.message}`;
+const sleep = (milliseconds) => new Promise((resolve) => setTimeout(resolve, milliseconds));
+
+function showCluster() {
+  showBanner(state);
+  if (!state.status) return;
+  setText("cluster", state.status.cluster);
+  observe(state.status);
+  for (const show of [showSummary, showNodes, showAddresses, showTimeline]) show(state);
+}
+
+function showAccount() {
+  setText("user", user.name);
+  byId("log-out").hidden = user.isKnown && !user.name;
+}
+
+async function start() {
+  const load = () => loadPermissions().catch(() => false);
+  let loading = load();
+  await Promise.race([loading, sleep(startupDelay)]);
+  for (const part of [byId("tabs"), byId("account"), byId("content")]) part.hidden = false;
+  const views = navigate({
+    overview: {}, keys: keysView(), coordination: coordinationView(), access: accessView(),
+  });
+  let rendered;
+  trackCluster(() => {
+    showCluster();
+    const version = `${state.status && commitIndex(state.status)} ${state.isStale}`;
+    if (version !== rendered) views.refresh();
+    rendered = version;
+  });
+  showGraphs();
+  for (;;) {
+    if (await loading) views.reopen();
+    showAccount();
+    await sleep(user.isKnown ? permissionsInterval : retryInterval);
+    loading = load();
   }
-});
+}
 
-const readCoordination = showCoordination();
-const logEnd = ({ nodes }) => Math.max(...nodes.map((node) => node.commit_index));
-
-showCluster((fresh) => {
-  if (status && logEnd(fresh) !== logEnd(status)) readCoordination();
-  status = fresh;
-  showMembers(status, services);
-  readServices();
-});
-showKeys();
+if (await authenticate()) start();

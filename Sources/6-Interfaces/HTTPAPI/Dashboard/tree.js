@@ -1,83 +1,91 @@
-// Keys as a tree whose folders end at slashes. Paths are strings of bytes here (see `raw`).
+// The keys that the user can read, as a tree split at slashes. Paths are byte strings.
 
-import { button, draw, make, pair } from "./draw.js";
+import { get } from "./api.js";
+import { button, byId, keyAndValue, make, render, setText } from "./dom.js";
 import { edit } from "./editor.js";
-import { ask, paced } from "./live.js";
-import { by, counted, escaped, legible, raw, readable } from "./text.js";
+import { bytesOf, display, displayField } from "./encoding.js";
+import { plural } from "./format.js";
+import { user } from "./permissions.js";
+import { intersect, keyRange, prefixRange, rangeQuery } from "./ranges.js";
+import { throttled } from "./throttle.js";
 
-const page = 25;
-let root = "";
-// The folders that are open, and how many entries each shows.
-let opened = new Map();
+const pageSize = 25;
+let root = null;
+let renderedRoot = null;
+// The expanded folders, and how many entries each shows.
+let expanded = new Map();
 
 export function showTree(prefix) {
-  root = raw({ key: prefix });
-  opened = new Map([[root, page]]);
+  if (prefix !== root) expanded = new Map([[prefix, pageSize]]);
+  root = prefix;
   refreshTree.now();
 }
 
-export const refreshTree = paced(async () => {
-  const asked = root;
-  const [found, lines] = await branch(asked).then(
-    ({ count, rows }) => [counted(count, "key"), rows], (error) => [error.message, []]);
-  if (asked !== root) return;
-  draw(by("found"), [new Text(found)]);
-  draw(by("list"), lines);
+export const refreshTree = throttled(async () => {
+  const requested = root;
+  const { count, rows, error } = await branch(requested).catch((why) => ({ error: why.message }));
+  if (requested !== root) return;
+  const keepsRows = error && requested === renderedRoot;
+  setText("keys-error", error && `${keepsRows ? "Stale" : "Cannot list keys"}: ${error}`);
+  if (keepsRows) return;
+  renderedRoot = error ? null : requested;
+  setText("found", error ? "" : user.isKnown ? plural(count, "key") : "Waiting for a quorum.");
+  render(byId("tree"), rows ?? []);
 });
 
-/** The first key behind all that begin with `path`, which ends in text or in a slash. */
-const behind = (path) =>
-  path.slice(0, -1) + String.fromCharCode(path.charCodeAt(path.length - 1) + 1);
-
-/** What is right below `path`. A folder is jumped over: it costs one read, however large it is. */
-async function entries(path, wanted) {
+/** The children of `path`. A folder is skipped over, so it costs one read however large it is. */
+async function children(path, limit) {
   const found = new Map();
-  const end = path ? `&end=${escaped(behind(path))}` : "";
-  let range = `prefix=${escaped(path)}`;
-  let count;
-  while (found.size <= wanted) {
-    const answer = await ask(`v1/kv?${range}&limit=${page + 1}&max_bytes=100000`);
-    count ??= answer.count;
-    for (const item of answer.items) {
-      const key = raw(item);
-      const folder = key.slice(0, key.indexOf("/", path.length) + 1);
-      found.set(folder || key, folder ? null : item);
-      range = `start=${escaped(folder ? behind(folder) : `${key}\0`)}${end}`;
+  let count = 0;
+  for (const range of intersect(user.readable, prefixRange(path))) {
+    let { start } = range;
+    for (let isFirst = true; isFirst || found.size <= limit; isFirst = false) {
+      const query = rangeQuery({ start, end: range.end });
+      const page = await get(`v1/kv?${query}&limit=${pageSize + 1}&max_bytes=100000`);
+      if (isFirst) count += page.count;
+      for (const item of page.items) {
+        const key = bytesOf(item, "key");
+        const folder = key.slice(0, key.indexOf("/", path.length) + 1);
+        found.set(folder || key, folder ? null : item);
+        start = (folder ? prefixRange(folder) : keyRange(key)).end;
+      }
+      if (!page.more || start >= range.end) break;
     }
-    if (!answer.more) break;
   }
   return { count, found: [...found] };
 }
 
 async function branch(path) {
-  const wanted = opened.get(path);
-  const { count, found } = await entries(path, wanted);
-  const rows = await Promise.all(found.slice(0, wanted).map(([key, item]) => {
-    const name = legible(key.slice(path.lastIndexOf("/") + 1) || key);
+  const limit = expanded.get(path);
+  const { count, found } = await children(path, limit);
+  const rows = await Promise.all(found.slice(0, limit).map(([key, item]) => {
+    const name = display(key.slice(path.lastIndexOf("/") + 1) || key);
     return item ? leaf(key, name, item) : folder(key, name);
   }));
-  if (found.length > wanted) {
-    rows.push(make("li", {}, button({ class: "more" }, () => show(path, wanted + page), "Show more")));
+  if (found.length > limit) {
+    const showMore = () => expand(path, limit + pageSize);
+    rows.push(make("li", {}, button({ class: "more" }, showMore, "Show more")));
   }
   return { count, rows };
 }
 
 const leaf = (key, name, item) => make(
   "li", { "data-key": key },
-  button({}, () => edit(item, refreshTree.now), pair(name, readable(item, "value"))));
+  button({}, () => edit(item, refreshTree.now), keyAndValue(name, displayField(item, "value"))));
 
 async function folder(path, name) {
-  const inside = opened.has(path) && await branch(path);
+  const content = expanded.has(path) && await branch(path);
   return make(
     "li", { "data-key": path },
     button(
-      { "aria-expanded": inside ? "true" : "false" }, () => show(path, opened.has(path) ? 0 : page),
-      pair(name, inside ? counted(inside.count, "key") : "")),
-    inside && make("ul", {}, inside.rows));
+      { "aria-expanded": content ? "true" : "false" },
+      () => expand(path, expanded.has(path) ? 0 : pageSize),
+      keyAndValue(name, content ? plural(content.count, "key") : "")),
+    content && make("ul", {}, content.rows));
 }
 
-function show(path, wanted) {
-  if (wanted) opened.set(path, wanted);
-  else opened.delete(path);
+function expand(path, limit) {
+  if (limit) expanded.set(path, limit);
+  else expanded.delete(path);
   refreshTree.now();
 }

@@ -1,12 +1,12 @@
-// The lines in which two texts differ.
+// A line-based diff.
 
 const context = 2;
-// Pairs of lines that are compared at most. Beyond, all between the first change and the last
-// counts as replaced.
-const mostPairs = 4_000_000;
+// The comparison is quadratic. Above this, everything from the first change to the last counts as
+// replaced.
+const maxPairs = 4_000_000;
 
-/** Lines as `[sign, text]`: "-" went, "+" came, " " stayed, "⋮" stands for more that stayed. */
-export function difference(before, after) {
+/** Lines as `[sign, text]`: "-" removed, "+" added, " " unchanged, "⋮" omitted. */
+export function diff(before, after) {
   const lines = aligned(before.split("\n"), after.split("\n"));
   const isNear = lines.map((_, at) =>
     lines.slice(Math.max(0, at - context), at + context + 1).some(([sign]) => sign !== " "));
@@ -32,7 +32,7 @@ function aligned(a, b) {
 
 /** By the longest common subsequence. */
 function edits(a, b) {
-  if (a.length * b.length > mostPairs) return [...signed("-", a), ...signed("+", b)];
+  if (a.length * b.length > maxPairs) return [...signed("-", a), ...signed("+", b)];
   const common = Array.from({ length: a.length + 1 }, () => new Uint16Array(b.length + 1));
   for (let i = a.length - 1; i >= 0; i -= 1) {
     for (let j = b.length - 1; j >= 0; j -= 1) {

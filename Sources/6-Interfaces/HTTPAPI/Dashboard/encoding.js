@@ -1,0 +1,28 @@
+// Keys and values need not be UTF-8, so they are handled as byte strings: one character per byte.
+
+export const encode = (text) => String.fromCharCode(...new TextEncoder().encode(text));
+
+/** The field `name` or `name_b64` of an API object; undefined if it has neither. */
+export function bytesOf(item, name) {
+  if (item[name] !== undefined) return encode(item[name]);
+  return item[`${name}_b64`] === undefined ? undefined : atob(item[`${name}_b64`]);
+}
+
+const hex = (byte) => byte.charCodeAt(0).toString(16).padStart(2, "0");
+
+export const percentEncode = (bytes) => bytes.replace(/[^\w/.-]/g, (byte) => `%${hex(byte)}`);
+
+/** Decodes UTF-8, and falls back to \x escapes. */
+export function display(bytes) {
+  try {
+    return decodeURIComponent(percentEncode(bytes));
+  } catch {
+    return bytes.replace(/[^ -~]/g, (byte) => `\\x${hex(byte)}`);
+  }
+}
+
+export const displayField = (item, name) => item[name] ?? display(atob(item[`${name}_b64`] ?? ""));
+
+/** Copies a field into a request in the encoding that the response used. */
+export const copyField = (item, name) =>
+  item[name] !== undefined ? { [name]: item[name] } : { [`${name}_b64`]: item[`${name}_b64`] };

@@ -1,0 +1,84 @@
+// Judges the health of the cluster and its services.
+
+import { plural, seconds } from "./format.js";
+
+// The same threshold as the QuoinCertificateEnds alert.
+const certificateWarningSeconds = 21 * 86_400;
+
+export const certificateLevel = (secondsLeft) =>
+  (secondsLeft <= 0 ? "bad" : secondsLeft < certificateWarningSeconds && "warn");
+
+/** A service address is only as healthy as its holder: under `follow`, standbys fail by design. */
+export function serviceHealth({ address, holder, moving }, services) {
+  const reports = services.nodes.flatMap(({ node, health }) =>
+    health.filter((one) => one.address === address).map((one) => ({ node, ...one })));
+  const own = reports.find(({ node }) => node === holder);
+  const down = (label, problem) => ({ level: "bad", label, problem, reports });
+  if (!holder) return down("Unassigned", "is not held by any node");
+  if (own?.state === "unable") return down("Unavailable", `cannot be held by node ${holder}`);
+  if (own?.state === "failing") {
+    const isEverywhere = reports.every(({ state }) => state !== "healthy");
+    const where = isEverywhere ? "every node" : `node ${holder}`;
+    return down("Failing", `fails its health check on ${where}`);
+  }
+  if (!own) {
+    const problem = `has no health report from node ${holder}`;
+    return { level: "warn", label: "Unknown", problem, reports };
+  }
+  return { level: moving ? "accent" : "good", label: moving ? "Moving" : "Healthy", reports };
+}
+
+function nodeProblems(node) {
+  const warning = (text) => ({ level: "warn", text: `Node ${node.id} ${text}.` });
+  if (!node.reachable) return [warning("is unreachable")];
+  const problems = node.remarks.map(warning);
+  const left = node.certificate_seconds_left;
+  if (certificateLevel(left) && !node.remarks.some((text) => text.includes("certificate"))) {
+    problems.push(warning(left > 0
+      ? `has a certificate that expires in ${seconds(left)}` : "has an expired certificate"));
+  }
+  return problems;
+}
+
+function serviceProblems({ services, servicesError }) {
+  if (servicesError) return [{ level: "warn", text: `Service status unknown: ${servicesError}.` }];
+  return (services?.addresses ?? []).flatMap((service) => {
+    const { level, problem } = serviceHealth(service, services);
+    const text = `Service ${service.name} (${service.address}) ${problem}.`;
+    return problem ? { level, text } : [];
+  });
+}
+
+/** Returns the banner's `level`, `title`, `detail` and `problems`. */
+export function assess(state) {
+  const { status } = state;
+  const verdict = (level, title, detail, problems = []) => ({ level, title, detail, problems });
+  if (!state.isConnected) return verdict("bad", `Cannot reach ${location.host}`, "Reconnecting.");
+  const voters = status.nodes.filter((node) => ["voter", "leaving"].includes(node.standing));
+  const reachable = voters.filter((node) => node.reachable).length;
+  const quorum = `${reachable} of ${plural(voters.length, "voter")} reachable.`;
+  const nodes = status.nodes.flatMap(nodeProblems);
+  if (!status.leader) {
+    return reachable * 2 > voters.length
+      ? verdict("bad", "No leader", `${quorum} Writes wait for the election.`, nodes)
+      : verdict("bad", "No quorum", `${quorum} Start the missing nodes to resume writes.`, nodes);
+  }
+  const services = serviceProblems(state);
+  const problems = [...services, ...nodes];
+  if (status.vip && !status.vip.holder) {
+    problems.push({ level: "warn", text: `No node holds the virtual IP ${status.vip.address}.` });
+  }
+  const detail = status.can_lose > 0
+    ? `${quorum} The cluster tolerates ${plural(status.can_lose, "node failure")}.`
+    : `${quorum} Writes succeed, but the cluster cannot tolerate a node failure.`;
+  const down = services.filter(({ level }) => level === "bad").length;
+  if (down) {
+    const title = `${down} service ${down === 1 ? "address is" : "addresses are"} down`;
+    return verdict("bad", title, detail, problems);
+  }
+  if (problems.length || !status.can_lose) return verdict("warn", "Degraded", detail, problems);
+  if (!state.services) return verdict("unknown", "Checking services", detail);
+  const count = state.services.addresses.length;
+  const served = count === 1 ? "The service address is" : `All ${count} service addresses are`;
+  return verdict("good", "Healthy", count ? `${detail} ${served} up.` : detail);
+}
