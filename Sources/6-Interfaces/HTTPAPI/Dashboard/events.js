@@ -103,5 +103,11 @@ export function events(allLanes) {
       const level = ["lost", "unhealthy"].includes(reason) ? "warn" : "accent";
       return { time: from, level, text: `${subject} ${move} node ${node}${cause}` };
     }));
-  return [...observed, ...moves].sort((a, b) => a.time - b.time).reverse().slice(0, maxEvents);
+  const releases = allLanes.filter(({ subject, periods }) => subject && periods.at(-1).until)
+    .map(({ subject, periods }) => {
+      const { node, until } = periods.at(-1);
+      return { time: until, level: "bad", text: `${subject} is no longer held by node ${node}` };
+    });
+  return [...observed, ...moves, ...releases]
+    .sort((a, b) => a.time - b.time).reverse().slice(0, maxEvents);
 }

@@ -22,8 +22,9 @@ export function duration(milliseconds) {
 /** For fields with a resolution of one second, where "0 ms" would overstate the precision. */
 export const seconds = (value) => (value < 2 ? `${value} s` : duration(value * 1000));
 
-export const compact = (value) =>
-  value.toLocaleString("en-US", { notation: "compact", maximumSignificantDigits: 3 });
+export const compact = (value) => value.toLocaleString("en-US", {
+  notation: "compact", maximumFractionDigits: value < 10 || value >= 1000 ? 1 : 0,
+});
 
 export const latency = (milliseconds) =>
   milliseconds >= 1000 ? `${compact(milliseconds / 1000)} s`

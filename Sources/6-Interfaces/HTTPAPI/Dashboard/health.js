@@ -59,6 +59,9 @@ export function assess(state) {
   const quorum = `${reachable} of ${plural(voters.length, "voter")} reachable.`;
   const nodes = status.nodes.flatMap(nodeProblems);
   if (!status.leader) {
+    if (state.isStale && state.services?.addresses.length) {
+      nodes.unshift({ level: "bad", text: "Without a leader, service addresses are released." });
+    }
     return reachable * 2 > voters.length
       ? verdict("bad", "No leader", `${quorum} Writes wait for the election.`, nodes)
       : verdict("bad", "No quorum", `${quorum} Start the missing nodes to resume writes.`, nodes);

@@ -24,7 +24,10 @@ export function pagedList(section, read) {
     } catch (error) {
       const text = `${last ? "Stale" : "Cannot load"}: ${error.message}`;
       container.querySelector(".notice")?.remove();
-      return container.prepend(make("p", { class: "notice" }, text));
+      container.prepend(make("p", { class: "notice" }, text));
+      // On an idle cluster, nothing else would trigger a retry.
+      refresh();
+      return;
     }
     render(container, [
       make("p", { class: "note", "data-key": "summary" }, last.summary),

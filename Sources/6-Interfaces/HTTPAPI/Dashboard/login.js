@@ -1,6 +1,6 @@
 // Logging in and out. The token lives in sessionStorage, so it ends with the tab.
 
-import { authenticateWith, post } from "./api.js";
+import { authenticateWith, get, post } from "./api.js";
 import { byId, setText } from "./dom.js";
 import { capitalized } from "./format.js";
 
@@ -19,36 +19,31 @@ export async function authenticate() {
   // certificate, or a proxy's cookie.
   const probe = await fetch("dashboard/page.css", { method: "HEAD", credentials: "omit" })
     .catch(() => null);
-  const hasBrowserCredentials = !probe?.ok;
+  const usesBrowser = saved.usesBrowser || !probe?.ok;
   // With `tls.ask: required` there is no connection without the browser's certificate.
   const credentials = probe ? "omit" : "same-origin";
-  const requireLogin = (message) => {
-    authenticateWith({ credentials }, () => {});
-    showForm(message, hasBrowserCredentials);
-  };
-  byId("log-out").onclick = () => restart({ message: "You have logged out." });
-  if (saved.message) {
-    requireLogin(saved.message);
+  const endSession = (message) => restart({ message, usesBrowser: saved.usesBrowser });
+  byId("log-out").onclick = () => endSession("You have logged out.");
+  authenticateWith({ credentials }, () => {});
+  if (saved.message || (!saved.token && !usesBrowser && await isLoginRequired())) {
+    showForm(saved.message, usesBrowser);
     return false;
   }
-  const expire = () => restart({
-    message: "Your session has expired, or your password or permissions changed. Log in again.",
-  });
-  if (saved.token) {
-    authenticateWith({ token: saved.token, credentials }, expire);
-  } else if (saved.usesBrowser || hasBrowserCredentials) {
-    authenticateWith({ credentials: "same-origin" }, expire);
-  } else {
-    authenticateWith({ credentials }, () => restart({ message: "Authentication is required." }));
-  }
+  authenticateWith(
+    { token: saved.token, credentials: usesBrowser && !saved.token ? "same-origin" : credentials },
+    () => endSession("Your session has expired, or your permissions changed. Log in again."));
   return true;
 }
 
-function showForm(message, hasBrowserCredentials) {
+// Unlike /v1/auth, this route responds without a quorum.
+const isLoginRequired = () =>
+  get("v1/status").then(() => false, ({ code }) => code === "unauthenticated");
+
+function showForm(message, usesBrowser) {
   const form = byId("login");
   form.hidden = false;
   setText("login-message", message);
-  byId("login-cached").hidden = !hasBrowserCredentials;
+  byId("login-cached").hidden = !usesBrowser;
   byId("login-plaintext").hidden = isSecureContext;
   byId("login-browser").onclick = () => restart({ usesBrowser: true });
   form.onsubmit = async (event) => {
@@ -56,7 +51,7 @@ function showForm(message, hasBrowserCredentials) {
     setText("login-error", "");
     try {
       const { token } = await post("v1/login", Object.fromEntries(new FormData(form)));
-      restart({ token });
+      restart({ token, usesBrowser: saved.usesBrowser });
     } catch (error) {
       setText("login-error", error.code ? capitalized(error.message)
         : `Cannot reach ${location.host}. Retry, or open another node's address.`);

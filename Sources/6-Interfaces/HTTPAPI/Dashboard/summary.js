@@ -45,7 +45,7 @@ function backupTile(nodes) {
     return tile("backup", "Last backup", age, `on node ${newest.id}`);
   }
   if (nodes.some((node) => node.backups)) {
-    return tile("backup", "Last backup", "–", "scheduled, none reported");
+    return tile("backup", "Last backup", "–", "none reported yet");
   }
   return nodes.every((node) => node.backups === false)
     ? tile("backup", "Last backup", "None", "backup.to is not set", "warn")

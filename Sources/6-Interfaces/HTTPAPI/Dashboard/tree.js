@@ -22,11 +22,14 @@ export function showTree(prefix) {
 }
 
 export const refreshTree = throttled(async () => {
+  if (byId("keys-view").hidden) return;
   const requested = root;
   const { count, rows, error } = await branch(requested).catch((why) => ({ error: why.message }));
   if (requested !== root) return;
   const keepsRows = error && requested === renderedRoot;
   setText("keys-error", error && `${keepsRows ? "Stale" : "Cannot list keys"}: ${error}`);
+  // On an idle cluster, nothing else would trigger a retry.
+  if (error) refreshTree();
   if (keepsRows) return;
   renderedRoot = error ? null : requested;
   setText("found", error ? "" : user.isKnown ? plural(count, "key") : "Waiting for a quorum.");
