@@ -1,218 +1,369 @@
-"""Does all that the dashboard offers, by keyboard, and kills the leader while it is open."""
+"""Uses every dashboard action by keyboard, as root and as a restricted user, and kills nodes."""
 
 import argparse
-import json
-import os
 import shutil
-import signal
-import subprocess
 import time
-import urllib.request
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
+from dashboard_cluster import NODES, Cluster, create_network
 from dashboard_visitor import Visitor, require
 
 _WIDTHS = (390, 1440)
 _FAILOVER_SECONDS = 1
-# The page is open at the address that dies with the leader: the harder case.
-_CLUSTER = "http://127.0.0.100:7379/"
-_SERVICE = "192.0.2.50"
-# As etcd's clients choose them: more bits than JavaScript's numbers have.
+_VIP = "http://127.0.0.100:7379/"
+_WEB, _DATABASE = "192.0.2.50", "192.0.2.51"
+_PASSWORD = "ann's pässword"
+# Like the IDs that etcd clients choose, this exceeds the precision of a JavaScript number.
 _LARGE_LEASE = 2**62 + 1
-
-
-@dataclass
-class Cluster:
-    kvctl: str
-    data: str
-
-    def run(self, *words: str) -> None:
-        command = [self.kvctl, "cluster", *words, "--data", self.data]
-        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
-
-
-def ask(path: str, body: str | None = None, method: str | None = None, node: int = 1) -> Any:
-    data = None if body is None else body.encode()
-    request = urllib.request.Request(f"http://127.0.0.1:{7380 + node}/{path}", data, method=method)
-    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with direct.open(request, timeout=30) as answer:
-        return json.load(answer)
-
-
-def post(path: str, **document: object) -> Any:
-    return ask(path, json.dumps(document))
-
-
-def put(key: str, value: str) -> None:
-    ask(f"v1/kv/{key}", value, "PUT")
+_LEADER = "#summary [data-key=leader] dd"
+_HEALTHY = "#banner[data-level=good]"
 
 
 def entry(path: str) -> str:
-    return f'#list [data-key="{path}"] > button'
+    return f'#tree [data-key="{path}"] > button'
 
 
-def browse_keys(visitor: Visitor) -> None:
-    post("v1/txn", success=[{"put": {"key": f"jobs/{n:02}", "value": "due"}} for n in range(30)])
-    put("long" * 60, "<b>wide</b>" * 100)
-    put("%FF/Z%C3%BCrich", "in a folder that is no text")
+def row(table: str, key: object) -> str:
+    return f'#{table} [data-key="{key}"]'
+
+
+def log_out_and_in(visitor: Visitor, cluster: Cluster) -> None:
+    visitor.see("#user", "root")
+    visitor.use("#log-out")
+    visitor.see("#login", "You have logged out")
+    visitor.miss("#content")
+    visitor.submit_login("root", "wrong")
+    visitor.see("#login-error", "password")
+    visitor.inspect("login")
+    visitor.submit_login("root", cluster.root_password)
+    visitor.see("#user", "root")
+
+
+def show_node_details(visitor: Visitor, cluster: Cluster) -> None:
+    for node in cluster.request("v1/cluster")["nodes"]:
+        visitor.see(row("nodes", node["id"]), node["host"])
+        visitor.see(row("nodes", node["id"]), node["version"])
+    visitor.see_match('#nodes [data-name="Uptime"]', r"\d+ (s|min)")
+    visitor.see_match('#nodes [data-name="Certificate"]', r"\d+ d left")
+    visitor.see_match(row("summary", "backup"), r"\d+ (s|min) ago")
+
+
+def show_graphs(visitor: Visitor, cluster: Cluster) -> None:
+    visitor.see(row("request-chart", "writes"), "0")
+    end = time.monotonic() + 3
+    while time.monotonic() < end:
+        cluster.put("load", "x")
+        cluster.request("v1/kv/load")
+    visitor.see_match(row("commit-chart", "revisions"), "[1-9]")
+    visitor.see_match(row("request-chart", "writes"), "[1-9]")
+    visitor.see_match(row("latency-chart", "writeLatency"), r"\d m?s")
+
+
+def browse_keys(visitor: Visitor, cluster: Cluster) -> None:
+    jobs = [{"put": {"key": f"jobs/{n:02}", "value": "due"}} for n in range(30)]
+    cluster.post("v1/txn", success=jobs)
+    cluster.put("long" * 60, "<b>wide</b>" * 100)
+    cluster.put("%FF/Z%C3%BCrich", "in a folder that is not UTF-8")
+    visitor.view("keys")
     visitor.use(entry("\xff/"))
-    visitor.see("#list", "Zürich")
-    visitor.see("#list", "<b>wide</b>")
+    visitor.see("#tree", "Zürich")
+    visitor.see("#tree", "<b>wide</b>")
     visitor.use(entry("jobs/"))
-    visitor.use("#list .more")
-    visitor.reach(entry("jobs/29"))
-    put("jobs/0", "comes before")
-    visitor.see("#changes", "comes before")
-    visitor.see("#list", "comes before")
-    require(visitor.is_at(entry("jobs/29")), "a change of the keys takes the focus away")
+    visitor.use("#tree .more")
+    visitor.focus(entry("jobs/29"))
+    cluster.put("jobs/0", "sorts first")
+    visitor.see("#changes", "sorts first")
+    visitor.see("#tree", "sorts first")
+    require(visitor.is_focused(entry("jobs/29")), "a write takes the focus away")
     visitor.use(entry("jobs/"))
     visitor.miss(entry("jobs/29"))
-    visitor.look("tree")
+    visitor.inspect("keys")
+    visitor.view("overview")
     visitor.press("/")
-    require(visitor.is_at("#prefix"), "the slash does not lead to the search")
+    require(visitor.is_focused("#prefix"), "the slash does not focus the search")
     visitor.fill("#prefix", "jobs/1")
     visitor.see("#found", "10 keys")
     visitor.press("Escape")
 
 
-def edit_key(visitor: Visitor) -> None:
+def edit_key(visitor: Visitor, cluster: Cluster) -> None:
     first, second = (f"host: db\nport: {port}\npool: 8" for port in (5432, 6432))
     visitor.use("#new-key")
     visitor.fill("#edit-key", "config")
     visitor.fill("#edit-value", first)
-    visitor.agree("#save")
+    visitor.confirm("#save")
     visitor.use(entry("config"))
-    post("v3/lease/grant", ID=str(_LARGE_LEASE), TTL="600")
-    put(f"config?lease={_LARGE_LEASE}", second)
+    cluster.post("v3/lease/grant", ID=str(_LARGE_LEASE), TTL="600")
+    cluster.put(f"config?lease={_LARGE_LEASE}", second)
     visitor.use("#save")
-    visitor.see("#edit-error", "Somebody changed")
-    visitor.agree("#cancel")
+    visitor.see("#edit-error", "modified after you opened it")
+    visitor.confirm("#close")
     visitor.see(entry("config"), "6432")
     visitor.use(entry("config"))
-    visitor.use("#past summary")
+    visitor.use("#history summary")
     visitor.see("#versions del", "- port: 5432")
     visitor.see("#versions ins", "+ port: 6432")
-    visitor.act("Use revision")
-    visitor.look("history")
-    visitor.agree("#save")
-    saved = ask("v1/kv/config")
+    visitor.act("Restore revision")
+    visitor.inspect("history")
+    visitor.confirm("#save")
+    saved = cluster.request("v1/kv/config")
     require((saved["value"], saved["lease"]) == (first, _LARGE_LEASE), f"it saved {saved}")
     visitor.see(entry("config"), "5432")
     visitor.use(entry("config"))
     visitor.use("#delete")
-    visitor.agree()
+    visitor.confirm()
     visitor.miss(entry("config"))
 
 
-def move_address(visitor: Visitor) -> None:
-    """No node of a local cluster may hold one, so the move remains a wish."""
-    post("v1/addresses", address=_SERVICE, name="web")
-    visitor.act(f"Move {_SERVICE}")
-    visitor.use("#question select", "ArrowDown")
-    visitor.look("move")
-    visitor.agree()
-    visitor.see("#addresses", "nobody, moving")
-
-
-def end_lease_and_session(visitor: Visitor) -> None:
-    held = post("v1/locks/report", ttl="10m", value="host-1")
-    put(f"report/{_LARGE_LEASE:x}?lease={_LARGE_LEASE}", "host-2")
-    post("v1/websessions", user="ann")
-    for fold in ("locks", "leases", "sessions"):
-        visitor.use(f"#{fold} summary")
-    visitor.see("#locks", "waits (1): host-2")
+def revoke_lease_and_session(visitor: Visitor, cluster: Cluster) -> None:
+    held = cluster.post("v1/locks/report", ttl="10m", value="host-1")
+    cluster.put(f"report/{_LARGE_LEASE:x}?lease={_LARGE_LEASE}", "host-2")
+    cluster.post("v1/websessions", user="ann")
+    visitor.view("coordination")
+    visitor.see("#locks", "Waiter 1host-2")
     visitor.see("#leases", f"lease {_LARGE_LEASE}")
     visitor.see("#sessions", "ann")
-    visitor.look("page")
-    visitor.use(f'#leases [data-key="{held["lease"]}"] button')
-    visitor.agree()
-    visitor.see("#locks", "holds: host-2")
+    visitor.inspect("coordination")
+    visitor.use(f"{row('leases', held['lease'])} button")
+    visitor.confirm()
+    visitor.see("#locks", "Holderhost-2")
     visitor.fill("#lock-name", "another")
-    visitor.see("#locks", "No locks")
-    visitor.act("End session")
-    visitor.agree()
-    visitor.see("#sessions", "No sessions")
+    visitor.see("#locks", "0 locks")
+    visitor.act("Delete session")
+    visitor.confirm()
+    visitor.see("#sessions", "0 sessions")
 
 
-def drain_and_lead(visitor: Visitor) -> None:
-    leader = ask("v1/cluster")["leader"]
+def manage_access(visitor: Visitor, _: Cluster) -> None:
+    """Leaves the user ann, who can write shop/ and read motd."""
+    visitor.view("access")
+    for role in ("shop", "temporary"):
+        visitor.use("#add-role")
+        visitor.fill("#dialog [name=name]", role)
+        visitor.confirm()
+    for keys, select in (("jobs/", ""), ("motd", "kind"), ("shop/", "access")):
+        visitor.act("Permit keys to shop")
+        visitor.fill("[name=keys]", keys)
+        if select:
+            visitor.use(f"[name={select}]", "ArrowDown")
+        visitor.confirm()
+    visitor.see(row("roles", "shop"), "prefix jobs/")
+    visitor.act("Revoke permission from shop")
+    visitor.confirm()
+    visitor.see_match(row("roles", "shop"), r"^shop\s+readkey motd\s+readwriteprefix shop")
+    for name in ("ann", "bob"):
+        visitor.use("#add-user")
+        visitor.fill("#dialog [name=name]", name)
+        visitor.confirm()
+        visitor.act(f"Grant role to {name}")
+        visitor.confirm()
+        visitor.see(row("users", name), "shop")
+    visitor.act("Set password of ann")
+    visitor.fill("#dialog [name=password]", _PASSWORD)
+    visitor.fill("[name=repeated]", "mistyped")
+    visitor.use("#confirm")
+    visitor.see("#dialog-error", "do not match")
+    visitor.fill("[name=repeated]", _PASSWORD)
+    visitor.confirm()
+    visitor.inspect("access")
+    visitor.act("Revoke role from bob")
+    visitor.confirm()
+    visitor.see(row("users", "bob"), "no roles")
+    for kind, name in (("user", "bob"), ("role", "temporary")):
+        visitor.act(f"Delete {kind} {name}")
+        visitor.confirm()
+        visitor.miss(row(f"{kind}s", name))
+
+
+def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
+    visitor.view("overview")
+    cluster.post("v1/addresses", address=_WEB, name="web", nodes=[1, 2])
+    visitor.see(row("addresses", _WEB), "Healthy")
+    visitor.see(_HEALTHY, "service address is up")
+    holder = cluster.request("v1/addresses")["addresses"][0]["holder"]
+    visitor.act(f"Move {_WEB}")
+    visitor.inspect("move")
+    visitor.confirm()
+    visitor.see("#events", f"web ({_WEB}) moved from node {holder} to node {3 - holder}")
+    # Nothing listens on this port.
+    check = "tcp://127.0.0.1:5432"
+    for policy, problem in (("spread", "check on every node"), ("follow", "not held by any node")):
+        cluster.post("v1/addresses", address=_DATABASE, name="db", check=check, policy=policy)
+        visitor.see("#banner[data-level=bad]", problem)
+    visitor.inspect("service-down")
+    cluster.request(f"v1/addresses/{_DATABASE}", method="DELETE")
+    visitor.see(_HEALTHY, "Healthy")
+
+
+def drain_and_transfer(visitor: Visitor, cluster: Cluster) -> None:
+    leader = cluster.leader()
     visitor.act(f"Drain node {leader}")
-    visitor.agree()
-    visitor.await_leader(beside=leader)
+    visitor.confirm()
+    visitor.see_match(_LEADER, f"^node (?!{leader}$)")
     visitor.act(f"Undrain node {leader}")
-    visitor.agree()
+    visitor.confirm()
     visitor.act(f"Make leader: node {leader}")
-    visitor.see("#leader", f"node {leader}")
+    visitor.confirm()
+    visitor.see(_LEADER, f"node {leader}")
+    visitor.see("#events", f"Node {leader} became the leader")
+    visitor.see(_HEALTHY, "Healthy")
+    visitor.inspect("overview")
 
 
-def add_and_remove(visitor: Visitor, cluster: Cluster) -> None:
+def add_and_remove_node(visitor: Visitor, cluster: Cluster) -> None:
     cluster.run("up", "--node", "4", "--empty")
     visitor.use("#add-node")
     visitor.fill("[name=peer]", "no port")
     visitor.fill("[name=client]", "127.0.0.1:7384")
-    visitor.fill("[name=disk]", ask("v1/status", node=4)["disk"])
+    visitor.fill("[name=disk]", cluster.request("v1/status", node=4)["disk"])
     visitor.use("[name=learner]", " ")
-    visitor.use("#yes")
-    visitor.see("#question-error", "peer must be host:port")
-    visitor.look("add")
+    visitor.use("#confirm")
+    visitor.see("#dialog-error", "host:port")
+    visitor.inspect("add-node")
     visitor.fill("[name=peer]", "127.0.0.1:7394")
-    visitor.agree()
-    visitor.see('#nodes [data-key="4"]', "learner")
+    visitor.confirm()
+    visitor.see(row("nodes", 4), "Learner")
     visitor.act("Remove node 4")
-    visitor.agree()
-    visitor.miss('#nodes [data-key="4"]')
+    visitor.confirm()
+    visitor.miss(row("nodes", 4))
 
 
-def fail_over(visitor: Visitor) -> None:
-    status = ask("v1/cluster")
-    leader = next(node for node in status["nodes"] if node["id"] == status["leader"])
-    visitor.see("#leader", f"node {leader['id']}")
+def work_as_restricted_user(visitor: Visitor, cluster: Cluster) -> None:
+    cluster.put("motd", "hello")
+    cluster.post("v1/locks/shop%2Fimport", ttl="10m", value="host-3")
+    visitor.use("#log-out")
+    visitor.submit_login("ann", _PASSWORD)
+    visitor.see("#user", "ann")
+    visitor.see("#addresses", _WEB)
+    visitor.miss("main button")
+    visitor.inspect("restricted-overview")
+    visitor.view("access")
+    visitor.see("#roles", "prefix shop/")
+    visitor.miss(f"main button, {row('users', 'root')}")
+    visitor.view("coordination")
+    visitor.fill("#lock-name", "shop/import")
+    visitor.see("#locks", "host-3")
+    visitor.miss("main button, #leases, #sessions")
+    visitor.view("keys")
+    visitor.see("#found", "2 keys")
+    visitor.use(entry("motd"))
+    visitor.see("#edit-note", "read-only")
+    visitor.miss("#save, #delete")
+    visitor.confirm("#close")
+    visitor.use("#new-key")
+    visitor.fill("#edit-key", "shop/cart")
+    visitor.fill("#edit-value", "3 apples")
+    visitor.confirm("#save")
+    visitor.see("#changes", "3 apples")
+    visitor.use(entry("shop/"))
+    visitor.see("#tree", "3 apples")
+    visitor.inspect("restricted-keys")
+    visitor.use(entry("shop/cart"))
+    visitor.use("#delete")
+    visitor.confirm()
+    visitor.miss(entry("shop/cart"))
+    # A change of permissions invalidates the token.
+    cluster.post("v1/users/ann/revoke", role="shop")
+    visitor.see("#login", "Log in again")
+    visitor.submit_login("ann", _PASSWORD)
+    visitor.see("#key-scope", "cannot read any keys")
+    visitor.miss("main button")
+    visitor.use("#log-out")
+    visitor.submit_login("root", cluster.root_password)
+    visitor.see("#tree", "jobs/")
+
+
+def lose_quorum(visitor: Visitor, cluster: Cluster) -> None:
+    others = [node for node in NODES if node != cluster.node]
+    version = cluster.request("v1/cluster")["nodes"][others[0] - 1]["version"]
+    for node in others:
+        cluster.kill(node)
+    visitor.see("#banner[data-level=bad]", "No quorum")
+    visitor.see("#stale", "last known state")
+    visitor.see("#keys-error", "Stale")
+    visitor.see("#tree", "jobs/")
+    visitor.view("overview")
+    visitor.see(row("nodes", others[0]), version)
+    visitor.see(row("addresses", _WEB), "Was healthy")
+    visitor.miss("main button")
+    visitor.inspect("no-quorum")
+    visitor.reload()
+    visitor.see("#banner", "No quorum")
+    for node in others:
+        cluster.run("up", "--node", str(node))
+    visitor.see(_HEALTHY, "Healthy")
+    visitor.see("#add-node", "Add node")
+    visitor.miss("#stale")
+    cluster.kill(cluster.node)
+    visitor.see("#stale a", f"node {others[0]}")
+    visitor.inspect("offline")
+
+
+def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
+    leader = cluster.leader()
+    cluster.node = next(node for node in NODES if node != leader)
+    visitor.visit(cluster.url(cluster.node), "root", cluster.root_password)
+    for step in (
+        log_out_and_in,
+        show_node_details,
+        browse_keys,
+        edit_key,
+        revoke_lease_and_session,
+        manage_access,
+        serve_addresses,
+        show_graphs,
+        drain_and_transfer,
+        add_and_remove_node,
+        work_as_restricted_user,
+        lose_quorum,
+    ):
+        step(visitor, cluster)
+        print(f"    passed: {step.__name__.replace('_', ' ')}", flush=True)
+    return cluster.url(cluster.node)
+
+
+def try_failover(visitor: Visitor, cluster: Cluster) -> str:
+    """The page is open on the virtual IP, so it loses its connections with the leader."""
+    visitor.visit(_VIP)
+    visitor.miss("#log-out")
+    drain_and_transfer(visitor, cluster)
+    leader = cluster.leader()
     start = time.monotonic()
-    os.kill(leader["pid"], signal.SIGKILL)
-    visitor.await_leader(beside=leader["id"])
-    visitor.see(f'#nodes [data-key="{leader["id"]}"]', "does not answer")
+    cluster.kill(leader)
+    visitor.see_match(_LEADER, f"^node (?!{leader}$)")
+    visitor.see(row("nodes", leader), "Unreachable")
     seconds = time.monotonic() - start
-    print(f"    the dead leader and the next one show after {seconds * 1000:.0f} ms")
-    require(seconds < _FAILOVER_SECONDS, "the failover shows too late")
-    visitor.look("failover")
+    require(seconds < _FAILOVER_SECONDS, f"the failover appeared only after {seconds:.1f} s")
+    visitor.see("#banner[data-level=warn]", "cannot tolerate")
+    visitor.inspect("failover")
+    print(f"    passed: a failover appears after {seconds * 1000:.0f} ms", flush=True)
+    return _VIP
 
 
-def try_everything(visitor: Visitor, cluster: Cluster) -> None:
-    visitor.visit(_CLUSTER)
-    browse_keys(visitor)
-    edit_key(visitor)
-    move_address(visitor)
-    end_lease_and_session(visitor)
-    drain_and_lead(visitor)
-    add_and_remove(visitor, cluster)
-    print("    every action works by keyboard")
-    fail_over(visitor)
-    print("    nothing scrolls sideways")
-    foreign = [url for url in visitor.requests if not url.startswith((_CLUSTER, "data:"))]
+def check_requests(visitor: Visitor, origin: str) -> None:
+    host = origin.partition("//")[2]
+    foreign = [url for url in visitor.requests if host not in url and not url.startswith("data:")]
     require(visitor.requests and not foreign, f"loaded from elsewhere: {foreign}")
-    require(not visitor.faults, f"the browser complains: {visitor.faults}")
-    print(f"    all {len(visitor.requests)} requests went to the cluster")
+    require(not visitor.forbidden, f"the page sent forbidden requests: {visitor.forbidden}")
+    require(not visitor.errors, f"the browser reported errors: {visitor.errors}")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("kvctl")
-    parser.add_argument("data", help="the directory of the cluster, which is created anew")
+    parser.add_argument("programs", type=Path, help="the directory of kvctl, kvnode and vipguard")
+    parser.add_argument("data", type=Path, help="the cluster's directory, which is recreated")
     parser.add_argument("--chromium", metavar="PROGRAM", default="chromium")
     parser.add_argument("--pictures", metavar="DIRECTORY", type=Path)
+    parser.add_argument("--width", metavar="PIXELS", type=int)
     options = parser.parse_args()
     require(shutil.which(options.chromium), f"no {options.chromium}: apt-get install chromium")
-    cluster = Cluster(options.kvctl, options.data)
-    for width in _WIDTHS:
-        print(f"At {width} pixels:")
-        cluster.run("up", "--fresh", "--detach")
-        try:
-            with Visitor(options.chromium, width, options.pictures) as visitor:
-                try_everything(visitor, cluster)
-        finally:
-            cluster.run("down")
+    create_network()
+    for width in [options.width] if options.width else _WIDTHS:
+        print(f"At {width} pixels:", flush=True)
+        for is_secure, scenario in ((False, try_failover), (True, try_secure_cluster)):
+            cluster = Cluster(options.programs, options.data, is_secure)
+            with cluster.running(), Visitor(options.chromium, width, options.pictures) as visitor:
+                check_requests(visitor, scenario(visitor, cluster))
 
 
 if __name__ == "__main__":
