@@ -13,7 +13,7 @@ lab_packages=(iproute2 nftables libfaketime etcd-client curl jq)
 count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
-shell_sources=(scripts/{house.sh,build.sh,address-trials,benchmarks,budget,check,client-suites,compare-etcd,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,doc-examples,down,etcd.sh,etcd-differential,failover-soak,faultlab,fix,instructions,lab,package,package-trial,runbook-trial,stress,test,up} Jepsen-style/live-matrix .ci/run
+shell_sources=(scripts/{house.sh,build.sh,address-trials,benchmarks,budget,check,client-suites,compare-etcd,container-trial,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,doc-examples,down,etcd.sh,etcd-differential,failover-soak,faultlab,fix,instructions,lab,package,package-trial,runbook-trial,stress,test,up} Jepsen-style/live-matrix .ci/run
   scripts/packaging/{preinst,postinst,prerm,postrm})
 
 say() { printf '==> %s\n' "$*"; }
@@ -53,18 +53,23 @@ install() {
   apt-get -qq install --yes --no-install-recommends "$@" >/dev/null
 }
 
-# Installs what is missing when that is allowed; otherwise says what to type.
-install_missing() {
+# Installs those of the named packages that are missing, if allowed; otherwise says what to type.
+require_packages() {
   local missing
-  if ! command -v dpkg-query >/dev/null; then
-    say "not a Debian system: git and the headers of lz4 and jemalloc must be there already"
-    return
-  fi
-  read -ra missing <<<"$(missing_of "${packages[@]}")"
+  read -ra missing <<<"$(missing_of "$@")"
   ((${#missing[@]})) || return 0
   ((EUID == 0)) ||
     die "missing ${missing[*]}: run 'sudo apt-get install ${missing[*]}', then this again"
   install "${missing[@]}"
+}
+
+# The same for what a build needs.
+install_missing() {
+  if ! command -v dpkg-query >/dev/null; then
+    say "not a Debian system: git and the headers of lz4 and jemalloc must be there already"
+    return
+  fi
+  require_packages "${packages[@]}"
 }
 
 # The same for what some tests like to have; none of it stops anything.
@@ -106,7 +111,7 @@ lint() {
     (
       cd "$root/scripts"
       ruff check --no-cache --quiet .
-      MYPYPATH=address_trials:compare_etcd:demo_sessions:runbook_trial mypy --cache-dir "$root/.build/mypy" \
+      MYPYPATH=address_trials:compare_etcd:container_trial:demo_sessions:runbook_trial mypy --cache-dir "$root/.build/mypy" \
         --no-error-summary ./*.py ./*/*.py
     )
   else
