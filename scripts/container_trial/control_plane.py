@@ -1,0 +1,106 @@
+"""A kube-apiserver on a plain Quoin node, and the controllers that the chart relies on."""
+
+import http.client
+import json
+import os
+import pathlib
+import secrets
+import ssl
+import subprocess
+
+from nspawn import wait_until
+from oci_runtime import Json, run
+
+NAMESPACE = "shop"
+_CONTROLLERS = (
+    "statefulset,job,endpointslice,disruption,garbagecollector,serviceaccount,pvc-protection"
+)
+
+
+def request(
+    address: str,
+    port: int,
+    line: str,
+    body: str | None = None,
+    headers: dict[str, str] | None = None,
+    timeout: float = 10,
+) -> tuple[int, bytes]:
+    """HTTPS without verification, as a kubelet probes. The status is 0 if there is no response."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    connection = http.client.HTTPSConnection(address, port, timeout=timeout, context=context)
+    method, path = line.split()
+    try:
+        connection.request(method, path, body, headers or {})
+        response = connection.getresponse()
+        return response.status, response.read()
+    except (OSError, http.client.HTTPException):
+        return 0, b""
+    finally:
+        connection.close()
+
+
+class ControlPlane:
+    def __init__(self, work: pathlib.Path) -> None:
+        self._work = work
+        self._token = secrets.token_hex()
+        self._processes: list[subprocess.Popen[bytes]] = []
+
+    def start(self, programs: pathlib.Path) -> None:
+        work = self._work
+        run(
+            programs / "kvctl",
+            "cluster",
+            "init",
+            "--data",
+            work / "store",
+            "--nodes=1",
+            "--vip=none",
+        )
+        self._spawn(programs / "kvnode", "--config", work / "store/n1/node.yaml")
+        run("openssl", "genrsa", "-out", work / "accounts.key")
+        (work / "tokens").write_text(f"{self._token},admin,admin,system:masters\n")
+        self._spawn(
+            "kube-apiserver", "--etcd-servers=http://127.0.0.1:7381", "--bind-address=127.0.0.1",
+            "--advertise-address=10.0.0.1", f"--cert-dir={work}",
+            f"--token-auth-file={work}/tokens",
+            "--service-cluster-ip-range=10.96.0.0/24", "--service-account-issuer=trial",
+            f"--service-account-key-file={work}/accounts.key",
+            f"--service-account-signing-key-file={work}/accounts.key",
+        )  # fmt: skip
+        wait_until("kube-apiserver", lambda: self.call("GET /readyz")[0] == 200, 60)
+        server = {"server": "https://127.0.0.1:6443", "certificate-authority": "apiserver.crt"}
+        context = {"cluster": "trial", "user": "admin", "namespace": NAMESPACE}
+        configuration = {
+            "clusters": [{"name": "trial", "cluster": server}],
+            "users": [{"name": "admin", "user": {"token": self._token}}],
+            "contexts": [{"name": "trial", "context": context}],
+            "current-context": "trial",
+        }
+        pathlib.Path(os.environ["KUBECONFIG"]).write_text(json.dumps(configuration))
+        self._spawn(
+            "kube-controller-manager", f"--kubeconfig={os.environ['KUBECONFIG']}",
+            "--leader-elect=false", "--secure-port=0", f"--controllers={_CONTROLLERS}",
+        )  # fmt: skip
+        labels = {"pod-security.kubernetes.io/enforce": "restricted"}
+        self.call("POST /api/v1/namespaces", {"metadata": {"name": NAMESPACE, "labels": labels}})
+        self.call("POST /api/v1/nodes", {"metadata": {"name": "trial"}})
+
+    def _spawn(self, program: str | pathlib.Path, *arguments: str | pathlib.Path) -> None:
+        with (self._work / f"{pathlib.Path(program).name}.log").open("w") as log:
+            self._processes.append(subprocess.Popen([program, *arguments], stdout=log, stderr=log))
+
+    def call(self, line: str, body: Json | None = None) -> tuple[int, bytes]:
+        kind = "merge-patch+json" if line.startswith("PATCH") else "json"
+        headers = {"Authorization": f"Bearer {self._token}", "Content-Type": f"application/{kind}"}
+        return request("127.0.0.1", 6443, line, json.dumps(body) if body else None, headers)
+
+    def objects(self, kind: str, group: str = "api/v1") -> dict[str, Json]:
+        items = json.loads(self.call(f"GET /{group}/namespaces/{NAMESPACE}/{kind}")[1])["items"]
+        return {item["metadata"]["name"]: item for item in items}
+
+    def close(self) -> None:
+        for process in self._processes:
+            process.kill()
+            process.wait()
