@@ -125,7 +125,7 @@ extension EndToEnd {
     /// Those that work before anybody has signed in.
     private static let open: Set<String> = [
       "GET /livez", "GET /readyz", "GET /livez/{check}", "GET /readyz/{check}", "GET /health",
-      "GET /version", "POST /v1/login",
+      "GET /version", "POST /v1/login", "GET /", "GET /dashboard/{file}",
       "POST /v3/{key}",
       // The token in it is the right.
       "POST /v1/cluster/join",
@@ -133,7 +133,7 @@ extension EndToEnd {
 
     /// Those that every user may have: they show nothing of the keys.
     private static let forUsers: Set<String> = [
-      "GET /", "GET /dashboard/{file}", "GET /metrics", "GET /health", "GET /v1/status",
+      "GET /metrics", "GET /health", "GET /v1/status",
       "GET /v1/cluster", "GET /v1/cluster/leader", "GET /v1/cluster/health",
       "GET /v1/cluster/limits", "GET /v1/cluster/members", "GET /v1/vip", "GET /v1/vip/history",
       "GET /v1/addresses", "GET /v1/moment", "GET /v1/auth", "GET /v1/users", "GET /v1/roles",

@@ -62,7 +62,7 @@ enum NodeRoutes {
       server.gauges.write(to: &page)
       response.body(page.bytes[...], .metrics)
     },
-    Route(.get, "/", "lists routes and parameters; browsers get the dashboard") {
+    Route(.get, "/", "lists routes and parameters; browsers get the dashboard", for: .anonymous) {
       request, _, response in
       if request.fields.accepts.prefersPage {
         response.show(.page)
@@ -70,7 +70,7 @@ enum NodeRoutes {
         response.json.writeRoutes()
       }
     },
-    Route(.get, "/dashboard/{file}", "the dashboard's static files") {
+    Route(.get, "/dashboard/{file}", "the dashboard's static files", for: .anonymous) {
       request, _, response throws(ClientError) in
       guard let file = DashboardFile(named: request.key) else {
         throw ClientError(
