@@ -74,8 +74,16 @@ struct MemberTests {
     #expect(step([.voter, .voter, .joining, .learner]) == .wait)
     #expect(step([.voter, .voter, .voter, .learner], joint: true) == .wait)
     #expect(step([.voter, .voter, .voter, .voter]) == .transfer(to: NodeID(3)))
-    #expect(step([.voter, .voter, .voter, .voter], leader: 4) == .demote(NodeID(1)))
+    #expect(step([.voter, .voter, .voter, .voter], leader: 4) == .demote(NodeID(2)))
     #expect(step([.learner, .learner, .voter, .voter], leader: 4) == .done)
+  }
+
+  @Test("members that are down leave first, or the live ones would lose their majority")
+  func downFirst() {
+    let five = membership([1: .voter, 2: .voter, 3: .voter, 4: .voter, 5: .voter])
+    let down = [NodeID(3), NodeID(4)]
+    #expect(MembershipPlan.trim(above: NodeID(3)).step(in: five, down: down) == .remove(NodeID(4)))
+    #expect(MembershipPlan.voters([NodeID(1)]).step(in: five, down: down) == .demote(NodeID(3)))
   }
 
   @Test("trimming removes the highest ID first, and ends only on a leader's word")

@@ -23,7 +23,7 @@ struct RestorePlanTests {
     let one = try Self.plan()
     let reversed = Self.text.split(separator: ",").reversed().joined(separator: ", ")
     #expect(try Self.plan(Self.snapshot, reversed) == one)
-    #expect(one.descriptor.cluster == ClusterID(0xC1, epoch: 4))
+    #expect(one.descriptor.cluster.with(epochID: 0) == ClusterID(0xC1, epoch: 4))
     #expect(one.descriptor.position == Self.snapshot.position)
     #expect(one.descriptor.stateHash == Self.snapshot.stateHash)
     #expect(one.descriptor.membership.voters == [NodeID(1), NodeID(2)])

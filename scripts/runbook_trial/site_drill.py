@@ -104,7 +104,7 @@ class SiteDrill:
         s6.must("systemctl stop quoin-kvnode")
         s6.must("kvctl recover apply /var/lib/quoin/n6 --yes && systemctl start quoin-kvnode")
         self._wait_for(s6, "leader   n6")
-        names = [json.loads(machine.must("kvctl status -o json"))["cluster"] for machine in (s4, s6)]
+        names = [json.loads(node.must("kvctl status -o json"))["cluster"] for node in (s4, s6)]
         if names[0] != names[1]:
             raise Failed(f"the epochs were to be equal: {names}")
         add = "kvctl member add 6 --peer 10.0.1.6:7380 --client 10.0.1.6:7379"
@@ -119,8 +119,11 @@ class SiteDrill:
     def _return(self) -> None:
         s4, n1 = self._second[0], self._first[0]
         n1.boot()
-        self._wait_for(n1, "is rejected by node")
+        self._wait_for(n1, "it is in epoch 2")
         rejected(n1, s4.must("kvctl member token --node 1").strip() + " --learner", "--reset")
+        used = s4.must("kvctl member token --node 1").strip()[:-8] + "A" * 8
+        rejected(n1, f"{used} --learner --reset", "token")
+        n1.must("test -e /var/lib/quoin/n1/identity")
         for machine in self._first[1:]:
             machine.boot()
             # The laptop must not reach the old quorum.

@@ -34,7 +34,8 @@ struct ShelfTests {
     for test in try MutantShelf(root: Self.root).mutants.compactMap(\.test) {
       let parts = test.split { $0 == "." || $0 == "/" }
       try #require(parts.count == 3, "\(test)")
-      let target = "\(Self.root)/Tests/\(parts[0])"
+      let targets = ["Tests", "Jepsen-style/Tests"].map { "\(Self.root)/\($0)/\(parts[0])" }
+      let target = try #require(targets.first(where: FileManager.default.fileExists), "\(test)")
       let file = FileManager.default.subpaths(atPath: target)?.first {
         "/\($0)".hasSuffix("/\(parts[1]).swift")
       }

@@ -2,15 +2,13 @@ package import BinaryCodec
 
 /// What a founder has promised before its directory is formatted: opaque bytes and their checksum.
 package enum FoundingFile {
-  private static let limit = 1 << 20
-
   /// Nil if the file is missing or corrupt. Either way the founder is then on a new disk.
   package static func read(_ files: some FileSystem) throws(LogFault) -> Bytes? {
     do throws(FileFault) {
       let file = try files.open(OnDiskFormat.foundingFile)
       // The process may have died before the rename was durable.
       try files.syncDirectory("")
-      let bytes = try file.read(min(try file.size(), limit), at: 0)
+      let bytes = try file.read(min(try file.size(), Limits.foundingFile), at: 0)
       return bytes.count >= 4 && bytes == framed(bytes.dropFirst(4)) ? bytes.dropFirst(4) : nil
     } catch {
       if case .notFound = error { return nil }

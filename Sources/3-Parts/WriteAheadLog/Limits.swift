@@ -49,4 +49,6 @@ enum Limits {
   /// Longest encoded snapshot descriptor: 256 members with two addresses of 300 bytes each, rounded
   /// up.
   static let snapshotHeader = 256 << 10
+  /// Bytes of a founding file: a proposal for nine founders with long names takes under 8 KiB.
+  static let foundingFile = 1 << 17
 }

@@ -58,9 +58,12 @@ package struct BackupReader<Files: FileSystem> {
   /// The state at the end of a second; without one, the newest.
   /// - Parameter load: reads a snapshot; nil: it is damaged, and the one before takes its place.
   package func state(at time: LogTime?, load: (_ name: String) -> Store?) throws(Fault) -> State {
-    let clusters = Set(all.map(\.cluster))
-    guard Set(clusters.map(\.number)).count <= 1, Set(clusters.map(\.epoch)).count == clusters.count
-    else { throw .severalClusters }
+    // Of one epoch there may be two independent recoveries.
+    let clusters = all.map(\.cluster).sorted { $0.epoch < $1.epoch }
+    for (one, next) in zip(clusters, clusters.dropFirst())
+    where one.number != next.number || one.epoch == next.epoch && one != next {
+      throw .severalClusters
+    }
     let end = LogTime(milliseconds: time.map { $0.milliseconds / 1000 * 1000 + 999 } ?? .max)
     let snapshots = snapshots()
     guard let oldest = snapshots.first else { throw .empty }

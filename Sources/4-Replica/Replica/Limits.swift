@@ -2,6 +2,8 @@ package import Determinism
 
 /// Everything in a replica that could grow without bound, and why it does not.
 package struct Limits: Hashable, Sendable {
+  /// Proposals that a founder remembers; each new one takes a wiped disk.
+  static let foundingCommitments = 8
   /// Calls under way, of this node's clients and of other nodes'. At 20,000 a second and the
   /// default timeout of 5 s even a cluster that answers nothing refuses early rather than late.
   package var calls = 16_384

@@ -197,7 +197,10 @@ where Files: Sendable {
     case .changedMembership(let membership):
       log.notice("the cluster has now: \(Self.words(membership))")
       let isMember = membership.members[replica.state.settings.id] != nil
-      if wasMember, !isMember {
+      // A restart replays memberships from before this node joined.
+      if wasMember, !isMember,
+        replica.state.core.membership?.members[replica.state.settings.id] == nil
+      {
         log.notice("was removed from the cluster: takes no part any more, and may be stopped")
       }
       wasMember = isMember

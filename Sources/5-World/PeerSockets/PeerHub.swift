@@ -269,7 +269,7 @@ extension PeerHub {
   ) -> Handshake.Answer {
     let node = hello.identity.node
     let answer =
-      hasRemoved(peer)
+      hasRemoved(peer) && hello.identity.cluster ?? view.identity.cluster == view.identity.cluster
       ? .refused(.unknownMember(node))
       : Handshake.judge(
         hello, against: view,

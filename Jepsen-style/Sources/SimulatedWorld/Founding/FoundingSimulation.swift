@@ -9,7 +9,7 @@ internal import WriteAheadLog
 /// volumes, partitions, and messages that are delayed for arbitrarily long.
 ///
 /// Raft is reduced to what founding relies on: a member admits a disk that its membership names,
-/// and a quorum admits any other.
+/// only members with a log vote, and a quorum gives every founder its log.
 struct FoundingSimulation {
   /// A property that a run has violated.
   struct Failure: Error {
@@ -30,6 +30,7 @@ struct FoundingSimulation {
     var run = 0
     var poll = 0
     var side = false
+    var hasLog = false
   }
 
   private enum Message {
@@ -72,15 +73,22 @@ struct FoundingSimulation {
       machines[index].side = false
       machines[index].disk.revive()
     }
-    for _ in 0..<20_000 where !isSettled { try step(isCalm: true) }
-    guard isSettled else { throw Failure(seed: seed, finding: "no cluster was founded") }
+    for _ in 0..<100 {
+      if isSettled { return }
+      for _ in 0..<100 { try step(isCalm: true) }
+    }
+    throw Failure(seed: seed, finding: "no cluster was founded")
   }
 
   /// A cluster that has lost a majority of its disks stays as it is: that needs a recovery.
   private var isSettled: Bool {
     guard let cluster = machines.indices.compactMap(cluster).first else { return false }
     let left = machines.indices.count { diskName($0) == trusted[cluster]?[$0] }
-    return left <= machines.count / 2 || machines.indices.allSatisfy { self.cluster($0) != nil }
+    return left <= machines.count / 2 || machines.indices.allSatisfy(canVote)
+  }
+
+  private func canVote(_ index: Int) -> Bool {
+    if case .member = machines[index].process { machines[index].hasLog } else { false }
   }
 
   private mutating func injectFault() {
@@ -172,6 +180,7 @@ struct FoundingSimulation {
     guard disks == commitments[proposal.cluster] else {
       throw Failure(seed: seed, finding: "\(proposal.cluster) lacks a founder's commitment")
     }
+    machines[index].hasLog = true
     try store(index) { try founder.found(proposal, on: $0, Self.options) }
   }
 
@@ -190,14 +199,16 @@ struct FoundingSimulation {
   }
 
   private mutating func admitOthers(to cluster: ClusterID, from index: Int) {
-    let quorum = machines.indices.count { other in
-      guard case .member(cluster) = machines[other].process else { return false }
-      return machines[other].side == machines[index].side
-    }
-    for other in machines.indices {
-      guard case .waiting(let founder, _) = machines[other].process else { continue }
-      if quorum > machines.count / 2 { trusted[cluster]?[other] = founder.state.disk }
-      guard trusted[cluster]?[other] == founder.state.disk else { continue }
+    let reachable = machines.indices.filter { machines[$0].side == machines[index].side }
+    let hasQuorum = reachable.count(where: canVote) > machines.count / 2
+    for other in reachable {
+      if hasQuorum, case .member = machines[other].process, let disk = diskName(other) {
+        machines[other].hasLog = true
+        trusted[cluster]?[other] = disk
+      }
+      guard case .waiting(let founder, _) = machines[other].process,
+        hasQuorum || trusted[cluster]?[other] == founder.state.disk
+      else { continue }
       network.append(.admission(cluster, from: index, to: other, run: machines[other].run))
     }
   }
@@ -222,6 +233,7 @@ struct FoundingSimulation {
       if let proposal = founder.proposal(of: cluster) { return try found(proposal, to, founder) }
       let identity = DiskIdentity(
         cluster: cluster, node: founder.id, incarnation: founder.state.disk)
+      machines[to].hasLog = false
       try store(to) { try WriteAheadLog.format($0, identity, genesis: nil, Self.options) }
     case .request, .response, .admission: break
     }

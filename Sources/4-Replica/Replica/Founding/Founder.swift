@@ -96,16 +96,16 @@ package struct Founder: Sendable {
     return offer.membership.members[id]?.incarnation == state.disk ? .commit(offer) : nil
   }
 
-  /// This founder's commitment, if another has founded `cluster` from it.
+  /// The proposal that this founder committed to, if another has founded `cluster` from it.
   package func proposal(of cluster: ClusterID) -> FoundingProposal? {
-    state.commitment.flatMap { $0.cluster == cluster && $0.command != nil ? $0 : nil }
+    state.commitments.first { $0.cluster == cluster && $0.command != nil }
   }
 
   /// Durable when it returns.
   package mutating func commit(
     to proposal: FoundingProposal, on files: some FileSystem
   ) throws(LogFault) {
-    state.commitment = proposal
+    state.commit(to: proposal)
     try FoundingFile.write(state.encoded, to: files)
   }
 

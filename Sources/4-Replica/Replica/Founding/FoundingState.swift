@@ -33,7 +33,9 @@ package struct FoundingProposal: Hashable, Sendable {
 /// What a founder keeps in its `founding` file, and tells the others, until it has a cluster.
 package struct FoundingState: Hashable, Sendable {
   package let disk: DiskIncarnation
-  package var commitment: FoundingProposal?
+  /// Its latest commitments, oldest first. Another founder may have founded an earlier one just
+  /// before this founder moved on, and needs this disk's vote, which takes that proposal's log.
+  private(set) var commitments: [FoundingProposal] = []
 
   private static let version: UInt8 = 1
 
@@ -44,24 +46,32 @@ package struct FoundingState: Hashable, Sendable {
     let version = try reader.readUInt8()
     guard version == Self.version else { throw .unknown("version", value: UInt64(version)) }
     disk = DiskIncarnation(try reader.readUInt64())
-    if try reader.readBool() {
+    for _ in 0..<(try reader.readCount(limit: Limits.foundingCommitments)) {
       let genesis = try EntryFormat.read(from: &reader)
       guard case .genesis(let cluster, let membership) = genesis.payload else {
         throw .unknown("first entry", value: genesis.index.number)
       }
-      commitment = FoundingProposal(
-        cluster: cluster, membership: membership, time: genesis.logTime,
-        level: Level(try reader.readUInt8()),
-        command: try reader.readBool() ? try reader.readSized(limit: bytes.count) : nil)
+      commitments.append(
+        FoundingProposal(
+          cluster: cluster, membership: membership, time: genesis.logTime,
+          level: Level(try reader.readUInt8()),
+          command: try reader.readBool() ? try reader.readSized(limit: bytes.count) : nil))
     }
     try reader.finish()
+  }
+
+  package var commitment: FoundingProposal? { commitments.last }
+
+  mutating func commit(to proposal: FoundingProposal) {
+    commitments = (commitments + [proposal]).suffix(Limits.foundingCommitments)
   }
 
   package var encoded: Bytes {
     var writer = ByteWriter()
     writer.write(Self.version)
     writer.write(disk.number)
-    writer.write(optional: commitment) { writer, proposal in
+    writer.write(UInt32(commitments.count))
+    for proposal in commitments {
       EntryFormat.write(proposal.genesis, to: &writer)
       writer.write(proposal.level.number)
       writer.write(optional: proposal.command) { $0.write(sized: $1) }

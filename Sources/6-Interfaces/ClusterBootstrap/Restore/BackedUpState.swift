@@ -1,5 +1,6 @@
 package import AdminSupport
 internal import Backups
+internal import Determinism
 internal import FoundationEssentials
 package import KeyValueStore
 package import RaftTypes
@@ -32,10 +33,13 @@ package struct BackedUpState: Sendable {
     max(descriptor.cluster.epoch + 1, UInt64(Date().timeIntervalSince1970 * 1000))
   }
 
-  /// Formats the directory of `node` with this state, as the start of a new epoch.
+  /// Formats the directory of `node` with this state, as the start of a new epoch. It is the only
+  /// voter until the other `founders` have caught up, because a node without a log cannot vote.
   package func format(
-    _ files: some FileSystem, as node: Member, among membership: Membership
+    _ files: some FileSystem, as node: Member, among founders: Membership
   ) throws(LogFault) {
+    let members = founders.members.map { ($0.0, $0.1.with($0.0 == node.id ? .none : .promotion)) }
+    let membership = Membership(members: SortedMap(members), voters: [node.id])
     var state = store
     state.resume(at: UInt32(clamping: Int(Date().timeIntervalSince1970)))
     let cluster = ClusterID(descriptor.cluster.number, epoch: nextEpoch)

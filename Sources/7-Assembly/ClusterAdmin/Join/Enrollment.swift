@@ -23,8 +23,8 @@ package struct Enrollment {
     try CertificateFolder(in: path).begin(with: authority, for: file, since: since)
   }
 
-  /// Throws unless the node that issued the token responds, with the CA that the token names.
-  static func verifyIssuer(of token: JoinToken) async throws -> (Endpoint, authority: String) {
+  /// Verifies the certificate of the node that issued the token, and only then sends it the secret.
+  static func redeem(_ token: JoinToken) async throws -> Enrollment {
     guard var issuer = Endpoint(token.place) else {
       throw CommandFailure("the token names no address: paste it whole", status: .usage)
     }
@@ -44,12 +44,6 @@ package struct Enrollment {
         "the server at \(issuer) does not have the CA that the token names: it is of another "
           + "cluster or an earlier CA, or the connection is intercepted; it was not sent")
     }
-    return (issuer, authority)
-  }
-
-  /// Sends the token's secret, once its issuer is verified.
-  static func redeem(_ token: JoinToken) async throws -> Enrollment {
-    let (issuer, authority) = try await verifyIssuer(of: token)
     var configuration = ClientConfiguration(endpoints: [issuer], deadline: timeout)
     configuration.encryption = ClientEncryption(clusterCA: authority)
     let given = try await KeyValueClient(configuration).join(secret: token.secretText)

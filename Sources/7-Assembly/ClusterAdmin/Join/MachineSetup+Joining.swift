@@ -62,17 +62,30 @@ extension MachineSetup {
   /// Stops the node and moves its data aside, unless it is a member of the cluster at `member`.
   package func reset(toJoin member: Endpoint, with token: JoinToken?) async throws {
     guard let existing else { return }
-    if let token, try existing.folder.authority()?.fingerprint != token.fingerprint {
-      _ = try await Enrollment.verifyIssuer(of: token)
-    } else {
+    if try token == nil || existing.folder.authority()?.fingerprint == token?.fingerprint {
       try Dialing.encrypt(asNodeWillIn: existing.data)
       let status = try await statusWithLeader(of: Dialing.client(member, within: timeout))
       let isMember = status.nodes.contains {
         $0.id.number == existing.id && $0.standing != .stranger
       }
       guard existing.cluster != status.cluster || !isMember else { return }
+      let (own, target) = (existing.cluster, status.cluster)
+      guard own.number != target.number || own.epoch <= target.epoch else {
+        throw CommandFailure(
+          "this node is in epoch \(own.epoch), which has replaced epoch \(target.epoch) at "
+            + "\(member): reset that machine instead; nothing was changed")
+      }
     }
+    if !ServiceManager.isPresent { try StoppedNodes.checkIsIdle(existing.data) }
+    // First, so that a token that is used up changes nothing.
+    var enrollment: Enrollment?
+    if let token { enrollment = try await Enrollment.redeem(token) }
     if ServiceManager.isPresent { try await ServiceManager.stop() }
+    try moveAside(existing)
+    if let enrollment { try store(enrollment, as: enrollment.node) }
+  }
+
+  private func moveAside(_ existing: LocalNode) throws(CommandFailure) {
     let lock = try StoppedNodes.lock(existing.data)
     defer { withExtendedLifetime(lock) {} }
     let aside = "\(directory)/\(ClusterCreation.asidePrefix)n\(existing.id)-\(time(nil))"
@@ -81,6 +94,7 @@ extension MachineSetup {
         "cannot move \(existing.data) aside (\(String(cString: strerror(errno)))): empty it "
           + "yourself, and repeat the command")
     }
+    _ = rename(RootPassword(in: directory).file, RootPassword(in: aside).file)
     monitor.warn("the old data is in \(aside); delete it when you no longer need it")
   }
 
@@ -142,7 +156,13 @@ extension MachineSetup {
       throw error
     }
     try await arrival.watch(cluster, until: .now + Limits.joinTimeout)
-    let unreachable = status.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
+    // A learner is a member as soon as that is committed, which may be before it has heard of it.
+    let end = ContinuousClock.now + timeout
+    while goal == .learner, .now < end, try await waitForResponse().hasLeader == false {
+      try await Task.sleep(for: .milliseconds(100))
+    }
+    let latest = (try? await cluster.status()) ?? status
+    let unreachable = latest.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
     return Joined(node: node, standing: goal, unreachable: unreachable)
   }
 

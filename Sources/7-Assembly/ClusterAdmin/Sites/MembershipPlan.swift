@@ -22,17 +22,19 @@ package enum MembershipPlan {
   }
 
   /// Voters are added before any is taken away, and leadership moves before its holder is demoted.
-  func step(in view: MembershipAnswer) -> Step {
+  /// Members that are `down` go first, so that the live ones stay a majority at every step.
+  func step(in view: MembershipAnswer, down: [NodeID] = []) -> Step {
+    let leaving = view.members.filter { !outlasts($0.id) }
+    let order = leaving.filter { down.contains($0.id) } + leaving.reversed()
     guard let leader = view.leader, view.isCommitted, !view.isJoint else { return .wait }
     switch self {
-    case .trim(let last):
-      return view.members.last { $0.id > last }.map { .remove($0.id) } ?? .done
+    case .trim: return order.first.map { .remove($0.id) } ?? .done
     case .voters(let wanted):
       if let next = wanted.first(where: { view[$0]?.standing != .voter }) {
         return view[next]?.standing == .learner ? .promote(next) : .wait
       }
       guard wanted.contains(leader) else { return .transfer(to: wanted[0]) }
-      let other = view.members.first { !wanted.contains($0.id) && $0.standing != .learner }
+      let other = order.first { $0.standing != .learner }
       return other.map { $0.standing == .voter ? .demote($0.id) : .wait } ?? .done
     }
   }
@@ -86,7 +88,8 @@ package enum MembershipPlan {
     while !monitor.isInterrupted, ContinuousClock.now < end {
       var done: String?
       do throws(ClientError) {
-        let next = step(in: try await cluster.members())
+        let down = try await cluster.status().nodes.filter { !$0.canStore }.map(\.id)
+        let next = step(in: try await cluster.members(), down: down)
         guard next != .done else { return }
         done = try await Self.take(next, in: cluster)
       } catch {

@@ -63,7 +63,8 @@ package struct SitePromotion {
       guard !response.hasLeader else {
         throw failure(
           "node \(id.number) has a leader, so the cluster is running: stop the lost site, or use "
-            + "kvctl site switch")
+            + "kvctl site switch. If this site is promoted already, the other survivors join with "
+            + "kvctl member token and --reset")
       }
       guard survivors.contains(id) || response.cluster == nil else {
         throw failure("node \(id.number) is running too: name it as a survivor, or stop it")

@@ -6,6 +6,7 @@ import ClusterBootstrap
 import Determinism
 import Foundation
 import KeyValueClient
+import KeyValueStore
 import Logging
 import NetworkTypes
 import NodeConfig
@@ -41,11 +42,13 @@ struct Bootstrap: Sendable {
       since: CertificateFolder.unknownMembership)
   }
 
+  private func hasCAOfSecret() throws -> Bool {
+    try replicas.secret.authority().fingerprint == folder.authority()?.fingerprint
+  }
+
   private func checkSecret() {
     do {
-      guard try replicas.secret.authority().fingerprint != folder.authority()?.fingerprint else {
-        return
-      }
+      guard try !hasCAOfSecret() else { return }
       log.warning(
         """
         cluster.secret does not hold this cluster's CA, so a replica with an empty volume cannot \
@@ -79,7 +82,7 @@ struct Bootstrap: Sendable {
           return .found(founder, proposal)
         }
         log.notice("restoring \(path)")
-        return .restore(try await Self.read(path), proposal.membership)
+        return .restore(try await read(path), proposal.membership)
       case .join(let cluster):
         reason =
           "cluster \(cluster) exists; its leader will admit this empty volume once a quorum is up"
@@ -95,10 +98,15 @@ struct Bootstrap: Sendable {
     }
   }
 
-  private static func read(_ path: String) async throws -> BackedUpState {
-    do { return try await BackedUpState(from: path, at: nil, monitor: SilentMonitor()) } catch {
+  private func read(_ path: String) async throws -> BackedUpState {
+    let state: BackedUpState
+    do { state = try await BackedUpState(from: path, at: nil, monitor: SilentMonitor()) } catch {
       throw StartFault.unusable("cluster.restore", reason: "\(error)")
     }
+    if !state.store.asksWhoCalls {
+      log.warning("authentication is disabled in the backup, and so here: see kvctl auth enable")
+    }
+    return state
   }
 
   private func proposal(for membership: Membership) throws -> FoundingProposal {
@@ -135,9 +143,18 @@ struct Bootstrap: Sendable {
       let response = try await response(of: place)
       poll.responses[place.id] = response
     } catch {
-      poll.failures[place.id] = (error as? ClientError)?.message ?? "\(error)"
+      poll.failures[place.id] = Self.cause(of: error)
     }
     return poll
+  }
+
+  /// A client's advice is for kvctl, and so is left out.
+  private static func cause(of error: any Error) -> String {
+    guard let message = (error as? ClientError)?.message else { return "\(error)" }
+    guard !message.contains("certificate") else {
+      return "TLS failed: do all replicas have the same cluster.secret, and correct clocks?"
+    }
+    return String(message.prefix { $0 != ";" })
   }
 
   private func response(of place: MemberPlace) async throws -> Founder.Response {
@@ -146,7 +163,9 @@ struct Bootstrap: Sendable {
     let client = try client(of: [place], within: isFounder ? Self.timeout : .milliseconds(500))
     defer { client.close() }
     let node = try await client.node()
-    guard node.id == place.id else { throw CommandFailure("node \(node.id.number) is there") }
+    guard node.id == place.id else {
+      throw CommandFailure("it calls itself node \(node.id.number): its cluster.founders differ")
+    }
     if let cluster = node.cluster { return .member(of: cluster) }
     guard let state = node.founding else { throw CommandFailure("it is not a founder") }
     return .empty(try FoundingState(decoding: state))
@@ -159,7 +178,10 @@ struct Bootstrap: Sendable {
     let others = replicas.founders.filter { $0.id != replicas.id }
     var reported: String?
     while !others.isEmpty, (try? await Task.sleep(for: Self.pause * 2)) != nil {
-      guard let (disk, own) = identity(), let cluster = try? client(of: others) else { continue }
+      guard let (disk, own) = identity() else { continue }
+      // The operator may have corrected the secret. The node reloads its certificates by itself.
+      if own == nil, (try? hasCAOfSecret()) == false { try? installCertificates() }
+      guard let cluster = try? client(of: others) else { continue }
       defer { cluster.close() }
       do {
         let view = try await cluster.members()
@@ -177,7 +199,7 @@ struct Bootstrap: Sendable {
         log.notice("joining cluster \(running)")
         try await cluster.addMember(replicas.own, on: disk, as: .voter)
       } catch {
-        let reason = (error as? ClientError)?.message ?? "\(error)"
+        let reason = Self.cause(of: error)
         // A founder reports its own progress, and a member needs no other founder to be up.
         guard reason != reported, !replicas.isFounder || error is CommandFailure else { continue }
         reported = reason

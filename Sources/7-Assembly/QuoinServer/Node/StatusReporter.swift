@@ -35,10 +35,14 @@ final class StatusReporter {
   func stop() { next?.cancel() }
 
   func note(_ failure: LinkFailure, of peer: NodeID) {
+    let epoch = gateway.replica?.replica.state.settings.cluster?.epoch ?? 0
     let cause: String? =
       switch failure {
-      case .refused(.otherEpoch(let cluster)):
+      case .refused(.otherEpoch(let cluster)) where cluster.epoch > epoch:
         "it is in \(cluster.epochText); to join that, run kvctl setup --join TOKEN --reset"
+      case .refused(.otherEpoch(let cluster)) where cluster.epoch < epoch:
+        "it has the data of an earlier epoch; reset or wipe that node"
+      case .refused(.otherEpoch): "it comes from an independent recovery; reset one of the two"
       case .refused(.otherCluster(let cluster)): "it belongs to cluster \(cluster)"
       case .refused(.unknownMember): "this node is not a member; stop it, or add it again"
       case .refused(.replacedDisk): "the cluster has another disk under this node's ID"

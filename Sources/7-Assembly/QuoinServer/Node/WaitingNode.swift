@@ -8,9 +8,9 @@ import PeerSockets
 import RaftTypes
 import Replica
 
-/// A node on an empty disk. It tells clients what to do, and members the name of its disk; the first
-/// member that trusts this name admits it. Only a configured founder also takes part in founding a
-/// cluster (pitfall 69).
+/// A node on an empty disk. It tells clients what to do, and members the name of its disk; the
+/// first member that trusts this name admits it. Only a configured founder also takes part in
+/// founding a cluster (pitfall 69).
 final class WaitingNode: RunningNode {
   private let configuration: NodeConfiguration
   private let loop: any EventLoop

@@ -29,10 +29,16 @@ struct SiteCommand: AsyncParsableCommand {
         """)
 
     @Argument(help: ArgumentHelp("IDs of the new voters.", valueName: "id,…")) var voters: String
+    @Flag(help: "Accept fewer than three voters, which tolerate no failure.") var force = false
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
       let nodes = try SiteCommand.nodes(voters)
+      guard nodes.count >= 3 || force else {
+        throw CommandFailure(
+          "fewer than three voters tolerate no failure: name all of the site's nodes, as in 4,5,6, "
+            + "or pass --force", status: .usage)
+      }
       Interruption.watch()
       try await MembershipPlan.voters(nodes)
         .run(connection.configuration(), monitor: TerminalMonitor()) { try Printer.print($0) }

@@ -9,8 +9,9 @@ extension Admission {
   func run(
     _ connection: ConnectionOptions, _ waiting: WaitingOptions, _ format: OutputFormat
   ) async throws {
-    let found = try await identify(within: connection.timeout.duration)
+    // First, because it decides whether the new node is asked over TLS.
     let client = try connection.client()
+    let found = try await identify(within: connection.timeout.duration)
     try await add(found, to: client)
     try await waiting.arrive(node, as: aim == .learner ? .learner : .voter, client, format)
   }
