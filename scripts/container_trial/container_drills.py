@@ -90,7 +90,9 @@ class ChartDrills:
             ("replicas=2", "cannot be lower than founders"),
             ("founders=1", "cannot be changed"),
             ("config.node.id=1", "config.node cannot be set"),
+            ("restore=/mnt/saved.snap", "is on no volume"),
             ("replica=5", "schema"),
+            ("config.histroy.keep=1h", "schema"),
         ):
             try:
                 self._upgrade(setting)

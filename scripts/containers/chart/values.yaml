@@ -40,12 +40,11 @@ service:
   annotations: {}
 clusterDomain: cluster.local
 
-# All data is held in memory; a node rejects writes at 75% of the limit. There is no CPU limit,
-# because throttling delays heartbeats and causes elections.
+# All data is held in memory; a node rejects writes at 75% of the limit, which Kubernetes also takes as
+# the request. There is no CPU limit, because throttling delays heartbeats and causes elections.
 resources:
   requests:
     cpu: 250m
-    memory: 1Gi
   limits:
     memory: 1Gi
 

@@ -3,6 +3,13 @@
 {{- if lt (int .Values.replicas) (int .Values.founders) }}
 {{- fail (printf "replicas (%v) cannot be lower than founders (%v); for a smaller new cluster, set both" .Values.replicas .Values.founders) }}
 {{- end }}
+{{- $isMounted := and .Values.backups.enabled (hasPrefix "/var/backups/quoin/" (print .Values.restore "/")) }}
+{{- range .Values.extraVolumeMounts }}
+{{- $isMounted = or $isMounted (hasPrefix (print (clean .mountPath) "/") (print $.Values.restore "/")) }}
+{{- end }}
+{{- if and .Values.restore (not $isMounted) }}
+{{- fail (printf "restore (%s) is on no volume; use /var/backups/quoin with backups.enabled, or a path in extraVolumeMounts" .Values.restore) }}
+{{- end }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "quoin/founders" $founders }}
 {{- if ne $installed $founders }}
 {{- fail (printf "founders and clusterDomain cannot be changed: the cluster was founded by %s. To scale, set replicas" $installed) }}
