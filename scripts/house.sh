@@ -13,7 +13,7 @@ lab_packages=(iproute2 nftables libfaketime etcd-client curl jq)
 count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
-shell_sources=(scripts/{house.sh,build.sh,address-trials,benchmarks,budget,check,client-suites,compare-etcd,container-trial,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,doc-examples,down,etcd.sh,etcd-differential,failover-soak,faultlab,fix,instructions,lab,package,package-trial,runbook-trial,stress,test,up} Jepsen-style/live-matrix .ci/run
+shell_sources=(scripts/{house.sh,build.sh,address-trials,benchmarks,budget,check,client-examples,client-suites,compare-etcd,container-trial,coordination,dashboard-trial,demo-failover,demo-haproxy,demo-postgres,demo-sessions,doc-examples,down,etcd.sh,etcd-differential,failover-soak,faultlab,fix,instructions,lab,openapi-trial,package,package-trial,runbook-trial,sandbox.sh,stress,test,up} Jepsen-style/live-matrix .ci/run
   scripts/packaging/{preinst,postinst,prerm,postrm})
 
 say() { printf '==> %s\n' "$*"; }
@@ -111,7 +111,7 @@ lint() {
     (
       cd "$root/scripts"
       ruff check --no-cache --quiet .
-      MYPYPATH=address_trials:compare_etcd:container_trial:demo_sessions:runbook_trial mypy --cache-dir "$root/.build/mypy" \
+      MYPYPATH=address_trials:compare_etcd:container_trial:demo_sessions:openapi_trial:runbook_trial mypy --cache-dir "$root/.build/mypy" \
         --no-error-summary ./*.py ./*/*.py
     )
   else
