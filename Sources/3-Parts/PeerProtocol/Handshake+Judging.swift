@@ -73,8 +73,8 @@ extension Handshake.Refusal: CustomStringConvertible {
     case .otherCluster(let cluster):
       "it belongs to another cluster (\(cluster)): check the peer addresses"
     case .otherEpoch(let cluster):
-      "it belongs to \(cluster.epochText) of this cluster: the nodes of the epoch that was given "
-        + "up must be wiped and added again"
+      "it belongs to epoch \(cluster.epoch) of this cluster (epoch ID \(cluster.epochID)): the "
+        + "nodes of the epoch that was given up must be wiped and added again"
     case .wrongNode(let node): "node \(node) answers there: check the peer addresses"
     case .duplicateNode(let node):
       "two processes say they are node \(node): stop the one that runs on a copied disk or a "

@@ -10,8 +10,10 @@ extension EndToEnd {
 
     private static func text(_ name: String) -> String { Folder.text("\(root)/docs/\(name)") }
 
-    /// There only once an address was announced on a real network.
-    private static let seldom: Set = ["quoin_vip_announced_seconds_ago"]
+    /// There only once an address was announced on a real network, and on a learner.
+    private static let seldom: Set = [
+      "quoin_vip_announced_seconds_ago", "quoin_learner_lag_seconds",
+    ]
 
     @Test("has every metric of a leader, in its own words, and no other")
     func metrics() async throws {
