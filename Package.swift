@@ -218,7 +218,7 @@ let package = Package(
     module(
       "PeerProtocol", on: .parts,
       uses: vocabulary + ["NetworkTypes", "ClientProtocol", "EntryFormat"]),
-    module("ClientServices", on: .parts, uses: vocabulary + ["ClientProtocol"]),
+    module("ClientServices", on: .parts, uses: vocabulary + ["ClientProtocol", "NetworkTypes"]),
     module("VirtualIP", on: .parts, uses: vocabulary + ["NetworkTypes", "ClientProtocol"]),
     module("GuardProtocol", on: .parts, uses: vocabulary + ["NetworkTypes"]),
     // 4 Replica
@@ -297,7 +297,8 @@ let package = Package(
     module(
       "ClusterAdmin", on: .assembly,
       uses: vocabulary + [
-        "AdminSupport", "Backups", "Certificates", "ChildProcesses", "ClientProtocol",
+        "AdminSupport", "GuardProtocol", "JSONText", "Certificates", "ChildProcesses",
+        "ClientProtocol",
         "ClusterBootstrap", "KeyValueClient", "KeyValueStore", "LinuxNetwork", "NetworkTypes",
         "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog",
       ], outside: nio + system + ["CProcess"]),
@@ -314,7 +315,9 @@ let package = Package(
       outside: nio + system),
     module(
       "AddressGuard", on: .assembly,
-      uses: vocabulary + ["NetworkTypes", "GuardProtocol", "LinuxNetwork", "LineOutput"],
+      uses: vocabulary + [
+        "NetworkTypes", "GuardProtocol", "LinuxNetwork", "LineOutput", "ChildProcesses",
+      ],
       outside: ["CProcess"]),
     // 8 Programs
     module(
@@ -497,6 +500,7 @@ let package = Package(
       "SimulatedWorldTests",
       of: vocabulary + [
         "ClientProtocol", "WriteAheadLog", "Faults", "Histories", "Properties", "SimulatedWorld",
+        "Replica",
       ]),
     harnessTests("MutantsTests", of: ["Mutants"]),
     harnessTests("SmallWorldsTests", of: ["SmallWorlds"]),

@@ -20,6 +20,19 @@ struct ClaimTests {
     #expect(bench.machine.isServing && bench.keeper.isHolding)
   }
 
+  @Test("conflict detection takes three probes and two more seconds; any answer ends it")
+  func detection() throws {
+    let bench = try Bench()
+    _ = try bench.keeper.receive(.detect)
+    #expect(try bench.pass(Sample.ms(3999)).isEmpty)
+    #expect(bench.machine.take() == [.probed, .probed, .probed])
+    #expect(try bench.pass(Sample.ms(1)) == [.detected(nil)])
+    _ = try bench.keeper.receive(.detect) + bench.pass(Sample.ms(3900))
+    let user = try Sample.hardware(9)
+    let replies = try bench.keeper.notice(.claimed(Sample.place().address, by: user))
+    #expect(try replies + bench.pass(Sample.ms(9000)) == [.detected(user)])
+  }
+
   @Test("costs no waiting when the segment was asked before and is silent")
   func askedBefore() throws {
     let bench = try Bench()

@@ -62,6 +62,10 @@ final class FakeMachine: Machine {
     return standing
   }
 
+  func forward(_ forwarding: Forwarding?, at place: GuardHello.Place) throws(MachineFault) {
+    if let unprepared { throw unprepared }
+  }
+
   func dismantle() {
     deeds.append(.dismantled)
     openUntil = nil

@@ -1,9 +1,32 @@
+import Determinism
+import RaftTypes
+import Replica
 import Testing
 
 @testable import SimulatedWorld
 
 @Suite("Founding a cluster from empty volumes")
 struct FoundingTests {
+  @Test("a founder that has moved on still founds an earlier proposal that another has founded")
+  func earlierProposal() throws {
+    let place = MemberPlace(id: NodeID(1), peerAddress: "p:1", clientAddress: "c:1")
+    let voter = Member(
+      id: place.id, incarnation: DiskIncarnation(7), peerAddress: "p:1", clientAddress: "c:1")
+    let proposals = (1...2).map { (number: UInt64) in
+      FoundingProposal(
+        cluster: ClusterID(number, epoch: 1), membership: Membership(voters: [voter]), time: .zero,
+        level: .newest, command: [1])
+    }
+    let disk = SimulatedDisk()
+    func start() throws -> Founder {
+      try Founder(place.id, among: [place], restores: false, on: disk, newDisk: voter.incarnation)
+    }
+    var founder = try start()
+    for proposal in proposals { try founder.commit(to: proposal, on: disk) }
+    let responses = SortedMap([(NodeID(2), Founder.Response.member(of: proposals[0].cluster))])
+    #expect(try start().action(after: responses) == .found(proposals[0]))
+  }
+
   @Test("crashes, wipes, partitions and stale responses never found a second cluster")
   func seeds() throws {
     var (revised, wiped) = (0, 0)

@@ -46,6 +46,7 @@ extension ClientError {
           "no room for another Idempotency-Key; the oldest is forgotten in \(wait / 1000 + 1) s"
         )
       case .serviceNotFound: (.notFound, "there is no such address: see `kvctl address ls`")
+      case .serviceConflict: (.badRequest, Self.serviceConflict)
       case .tooManyServices(let limit):
         (.badRequest, "there are \(limit) addresses already: remove one first")
       case .notSignedIn:
@@ -76,10 +77,15 @@ extension ClientError {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .tooManySessions,
       .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists, .tooManyLeases,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
-      .tooManyServices, .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch:
+      .tooManyServices, .serviceConflict, .notSignedIn, .signInAgain, .forbidden, .rights,
+      .comparesTooMuch:
       .notApplied
     }
   }
+
+  private static let serviceConflict =
+    "a grouped address or a unit belongs to one service address only, and its group, unit and stop "
+    + "timeout cannot be changed: remove the address first"
 }
 
 extension StoreRefusal {
@@ -90,6 +96,7 @@ extension StoreRefusal {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .staleSequence,
       .answerForgotten, .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
+      .serviceConflict,
       .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch:
       false
     }

@@ -45,6 +45,8 @@ extension Command.Operation {
     case .lease(.revoke): Traits(level: Level(2), auditAction: "end a lease")
     case .lease, .settle: Traits(level: Level(2), auditAction: "lease", isAudited: false)
     case .release: Traits(level: Level(2), auditAction: "release")
+    case .service(.define(let service)) where service.needsLevel4:
+      Traits(level: Level(4), auditAction: "change addresses")
     case .service: Traits(level: Level(2), auditAction: "change addresses")
     case .raiseRevision: Traits(level: Level(3), auditAction: "raise the revision")
     case .rights: Traits(level: Level(3), auditAction: "change users")

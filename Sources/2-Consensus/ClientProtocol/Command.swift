@@ -266,6 +266,8 @@ public enum StoreRefusal: Error, Hashable, Sendable {
   case serviceNotFound
   /// So many service addresses exist already.
   case tooManyServices(limit: UInt64)
+  /// The group or unit belongs to another service address, or was to be changed.
+  case serviceConflict
   /// Nobody said who asks, and everybody must.
   case notSignedIn
   /// The user is gone, or has another password by now.

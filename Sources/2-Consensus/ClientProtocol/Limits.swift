@@ -41,4 +41,9 @@ enum Limits {
   static let rightsChanges = 1000
   /// Nodes in a status: more than any cluster has.
   static let nodes = 256
+  /// Further addresses of a group: a guard holds eight on one connection.
+  static let groupedAddresses = 7
+  /// Backends of a balancer, and the largest weight. Their product bounds the bucket table's cost.
+  static let backends = 64
+  static let backendWeight: UInt8 = 32
 }

@@ -11,6 +11,8 @@ package struct NodeDetails: Hashable, Sendable {
   package var certificateSecondsLeft: UInt64?
   /// A learner has every write that was acknowledged this long ago. Nil for a voter.
   package var lagMilliseconds: UInt64?
+  package var isWitness = false
+  package var isPreferredLeader = false
 
   package init() {}
 
@@ -24,6 +26,7 @@ package struct NodeDetails: Hashable, Sendable {
     backupAgeSeconds = try optional()
     certificateSecondsLeft = try optional()
     lagMilliseconds = try optional()
+    (isWitness, isPreferredLeader) = (try reader.readBool(), try reader.readBool())
   }
 
   package func write(to writer: inout ByteWriter) {
@@ -33,5 +36,7 @@ package struct NodeDetails: Hashable, Sendable {
     for value in [backupAgeSeconds, certificateSecondsLeft, lagMilliseconds] {
       writer.write(optional: value) { $0.write($1) }
     }
+    writer.write(isWitness)
+    writer.write(isPreferredLeader)
   }
 }

@@ -27,6 +27,7 @@ extension StoreRefusal {
     static let comparesTooMuch: UInt8 = 23
     static let serviceNotFound: UInt8 = 32
     static let tooManyServices: UInt8 = 33
+    static let serviceConflict: UInt8 = 34
   }
 
   // Every refusal is a code and one number, 0 where it has none.
@@ -56,6 +57,7 @@ extension StoreRefusal {
     case .forbidden(let right): (Code.forbidden, UInt64(right.rawValue))
     case .rights(let fault): (Code.rights, UInt64(fault.rawValue))
     case .serviceNotFound: (Code.serviceNotFound, 0)
+    case .serviceConflict: (Code.serviceConflict, 0)
     case .tooManyServices(let limit): (Code.tooManyServices, limit)
     }
   }
@@ -101,6 +103,7 @@ extension StoreRefusal {
       }
       self = .rights(fault)
     case Code.serviceNotFound: self = .serviceNotFound
+    case Code.serviceConflict: self = .serviceConflict
     case Code.tooManyServices: self = .tooManyServices(limit: number)
     default: throw .unknown("refusal", value: UInt64(code))
     }

@@ -5,7 +5,8 @@ internal import RaftTypes
 
 extension GuardReply {
   private enum Kind: UInt8 {
-    case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier
+    case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier,
+      detected
   }
 
   /// The packet.
@@ -29,6 +30,7 @@ extension GuardReply {
     case .announced(let term, let at):
       writer.write(term.number)
       writer.write(at.nanoseconds)
+    case .detected(let user): writer.write(optional: user) { $0.write(raw: $1.bytes) }
     case .carrier(let isThere): writer.write(isThere)
     case .conflict(let address, let hardware):
       address.write(to: &writer)
@@ -48,6 +50,7 @@ extension GuardReply {
     case .announced: .announced
     case .conflict: .conflict
     case .carrier: .carrier
+    case .detected: .detected
     }
   }
 
@@ -75,6 +78,7 @@ extension GuardReply {
       self = .announced(
         try reader.readTerm(), at: Instant(nanoseconds: try reader.readUInt64()))
     case .carrier: self = .carrier(try reader.readBool())
+    case .detected: self = .detected(try reader.readBool() ? try reader.readHardwareAddress() : nil)
     case .conflict:
       self = .conflict(try IPAddress(from: &reader), try reader.readHardwareAddress())
     }

@@ -23,6 +23,8 @@ package enum GuardReply: Hashable, Sendable {
   case carrier(Bool)
   /// Somebody with that hardware address says that it has one of the addresses.
   case conflict(IPAddress, HardwareAddress)
+  /// The result of `detect`: who uses one of the addresses, or nil if nobody does.
+  case detected(HardwareAddress?)
 }
 
 /// How one address is kept.

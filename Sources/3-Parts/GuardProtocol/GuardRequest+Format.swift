@@ -6,7 +6,7 @@ internal import RaftTypes
 // A packet is: version, kind, body; integers little-endian. Nothing follows the body.
 extension GuardRequest {
   private enum Kind: UInt8 {
-    case hello = 1, probe, claim, renew, release, announce, tickle, lastWill, serve
+    case hello = 1, probe, claim, renew, release, announce, tickle, lastWill, serve, detect, forward
   }
 
   /// The packet.
@@ -16,7 +16,8 @@ extension GuardRequest {
     writer.write(kind.rawValue)
     switch self {
     case .hello(let hello), .serve(let hello): hello.write(to: &writer)
-    case .probe: break
+    case .probe, .detect: break
+    case .forward(let forwarding): writer.write(optional: forwarding) { $1.write(to: &$0) }
     case .claim(let term, let until), .renew(let term, let until):
       writer.write(term.number)
       writer.write(until.nanoseconds)
@@ -37,6 +38,8 @@ extension GuardRequest {
     case .hello: .hello
     case .serve: .serve
     case .probe: .probe
+    case .detect: .detect
+    case .forward: .forward
     case .claim: .claim
     case .renew: .renew
     case .release: .release
@@ -58,6 +61,8 @@ extension GuardRequest {
     case .hello: self = .hello(try GuardHello(from: &reader))
     case .serve: self = .serve(try GuardHello(from: &reader))
     case .probe: self = .probe
+    case .detect: self = .detect
+    case .forward: self = .forward(try reader.readBool() ? try Forwarding(from: &reader) : nil)
     case .claim:
       self = .claim(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .renew:
@@ -114,5 +119,32 @@ extension GuardHello {
     }
     self.init(
       cluster: cluster, node: node, places: places, lifetimeSeconds: lifetime, port: port)
+  }
+}
+
+extension Forwarding {
+  func write(to writer: inout ByteWriter) {
+    writer.write(port)
+    writer.write(isUDP)
+    writer.write(seed)
+    writer.write(UInt32(targets.count))
+    for target in targets {
+      target.address.write(to: &writer)
+      writer.write(target.port)
+    }
+    writer.write(sized: buckets)
+  }
+
+  init(from reader: inout ByteReader) throws(DecodingFault) {
+    let (port, isUDP) = (try reader.readUInt16(), try reader.readBool())
+    let seed = try reader.readUInt32()
+    var targets: [Target] = []
+    for _ in 0..<(try reader.readCount(limit: Limits.targets)) {
+      targets.append(Target(try IPAddress(from: &reader), port: try reader.readUInt16()))
+    }
+    let buckets = Array(try reader.readSized(limit: Self.bucketCount))
+    guard [0, Self.bucketCount].contains(buckets.count), buckets.allSatisfy({ $0 < targets.count })
+    else { throw .inconsistent("a bucket without a backend") }
+    self.init(port: port, isUDP: isUDP, seed: seed, targets: targets, buckets: buckets)
   }
 }

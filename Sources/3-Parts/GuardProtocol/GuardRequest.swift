@@ -29,6 +29,12 @@ package enum GuardRequest: Hashable, Sendable {
   case lastWill([UInt8])
   /// Make these connections, which the holder before had, notice that they are over. No answer.
   case tickle([Flow])
+  /// Probe for other users of the addresses as RFC 5227 says; answered by `detected`, unless a
+  /// claim comes first.
+  case detect
+  /// Forward a port of the first address from now on; nil: no longer. The fence still decides
+  /// whether packets arrive. No answer but `unusable`.
+  case forward(Forwarding?)
 }
 
 extension GuardRequest {
@@ -36,7 +42,7 @@ extension GuardRequest {
   package var hello: GuardHello? {
     switch self {
     case .hello(let hello), .serve(let hello): hello
-    case .probe, .claim, .renew, .release, .announce, .lastWill, .tickle: nil
+    case .probe, .claim, .renew, .release, .announce, .lastWill, .tickle, .detect, .forward: nil
     }
   }
 }

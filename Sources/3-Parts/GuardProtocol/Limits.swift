@@ -24,4 +24,6 @@ package enum Limits {
   /// The kernel counts lifetimes in whole seconds and may be 0.36 s late; one second would end
   /// between two renewals of a slow machine.
   package static let lifetimeSeconds: ClosedRange<UInt8> = 2...60
+  /// Backends of a balancer; each costs a rule.
+  static let targets = 64
 }

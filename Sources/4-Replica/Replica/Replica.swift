@@ -2,6 +2,7 @@ internal import BinaryCodec
 package import ClientProtocol
 package import Determinism
 package import KeyValueStore
+package import NetworkTypes
 internal import PeerProtocol
 package import RaftCore
 package import RaftTypes
@@ -391,13 +392,16 @@ package struct Replica: Sendable {
     }
     state.core.isFit =
       fitness.isFit(at: state.now, diskIsFull: state.diskIsFull) && !services.isDrained
+      && !state.settings.isWitness
     guard state.core.isLeader, !state.isStopping, state.now >= fitness.restUntil else { return }
     let needsNewTerm = address.isSpent(in: state.core.term) && state.core.isAtRest
     guard state.core.isFit ? needsNewTerm : state.core.hasFitSuccessor && canSuccessorCommit
     else { return }
-    fitness.handsOver(at: state.now)
+    fitness.handsOver(at: state.now, backingOff: !state.settings.isWitness)
     if !state.core.isFit {
-      let problem = fitness.problem(at: state.now, diskIsFull: state.diskIsFull)
+      let problem =
+        state.settings.isWitness
+        ? "the node is a witness" : fitness.problem(at: state.now, diskIsFull: state.diskIsFull)
       state.effects.events.append(.transfersLeadership(reason: problem))
     }
     state.queue.inputs.append(.transfer(to: state.core.isFit ? state.settings.id : nil))
@@ -472,7 +476,16 @@ extension Replica {
   package var addressAbsence: String? { address.absenceReason(at: state.now) }
 
   package var ownStatus: NodeStatus {
-    statuses.ownStatus(state, addressProblem: address.remark(fitness.obstacle, at: state.now))
+    var status = statuses.ownStatus(
+      state, addressProblem: address.remark(fitness.obstacle, at: state.now))
+    status.remarks += serviceOutages.prefix(3).map { "reports that \($0): see kvctl address ls" }
+    return status
+  }
+
+  /// The service addresses that have no healthy holder; known only to the leader.
+  package var serviceOutages: [String] { services.outages(state) }
+  package var heldServiceAddresses: [IPAddress] {
+    services.held.flatMap { state.store.services.entries[$0]?.service.addresses ?? [] }
   }
 
   var ownReport: NodeReport {

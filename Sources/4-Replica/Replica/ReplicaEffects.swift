@@ -121,7 +121,7 @@ package struct ReplicaEffects: Sendable {
   /// What this host does with service addresses; nothing waits for it.
   package var services: [ServiceDeed] = []
   /// All of them, when the table has changed.
-  package var serviceTable: [ServiceAddress]?
+  package var serviceTable: [ServiceEntry]?
   /// Who may do what, when that has changed.
   package var rights: RightsTable?
   /// The entries that became state, where `ReplicaSettings.makesBackups` asks for them.

@@ -24,6 +24,9 @@ package struct ReplicaSettings: Sendable {
   package var addressTerms: AddressTerms?
   /// Whether this node may hold service addresses.
   package var servesAddresses = false
+  /// It votes and can be elected, because it may have the only copy of an entry, and then hands
+  /// leadership over.
+  package var isWitness = false
   /// Whether the effects name the entries that were applied.
   package var makesBackups = false
 

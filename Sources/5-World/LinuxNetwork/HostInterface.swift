@@ -4,7 +4,10 @@ package import NetworkTypes
 /// The interfaces of this host (getifaddrs(3)).
 package enum HostInterface {
   /// The one whose own network an address belongs to; nil when there is none.
-  package static func reaching(_ address: IPAddress) -> String? {
+  package static func reaching(_ address: IPAddress) -> String? { subnet(of: address)?.interface }
+
+  /// The same with that network.
+  package static func subnet(of address: IPAddress) -> (interface: String, network: IPNetwork)? {
     var first: UnsafeMutablePointer<ifaddrs>?
     guard getifaddrs(&first) == 0 else { return nil }
     defer { freeifaddrs(first) }
@@ -19,7 +22,7 @@ package enum HostInterface {
       guard length < mask.count * 8, let network = IPNetwork(own, length: length),
         network.contains(address)
       else { continue }
-      return String(cString: entry.ifa_name)
+      return (String(cString: entry.ifa_name), network)
     }
     return nil
   }

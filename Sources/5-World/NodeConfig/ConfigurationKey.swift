@@ -5,6 +5,8 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case nodeData = "node.data"
   case nodeName = "node.name"
   case nodeUser = "node.user"
+  case nodeWitness = "node.witness"
+  case nodePreferred = "node.preferred"
   case listenClient = "listen.client"
   case listenPeer = "listen.peer"
   case clusterFounders = "cluster.founders"

@@ -11,6 +11,9 @@ package protocol RequestPort: AnyObject {
   var condition: NodeCondition { get }
   /// What a founder tells the other founders, in base64, until it has a cluster.
   var foundingState: String? { get }
+  /// Whether this node holds that service address, or for `vip` the cluster's virtual IP; nil if
+  /// the name is neither.
+  func holds(_ name: String) -> Bool?
   /// Reads the next bytes of a snapshot file, elsewhere than on the event loop. Exactly one `take`
   /// follows for it, at any later moment on the event loop or before this returns.
   func read(_ wish: SnapshotWish, for taker: any SnapshotTaker)
@@ -27,6 +30,8 @@ package protocol RequestPort: AnyObject {
 extension RequestPort {
   /// It is no founder, or has a cluster.
   package var foundingState: String? { nil }
+  /// It holds nothing.
+  package func holds(_ name: String) -> Bool? { nil }
   /// Of a node without one.
   package var addressReport: AddressReport { AddressReport() }
   /// Nobody ever claimed it.

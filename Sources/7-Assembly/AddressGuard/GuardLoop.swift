@@ -150,8 +150,16 @@ final class GuardLoop {
 
   private func isServed(_ client: ServedClient) -> Bool { clients.contains { $0 === client } }
 
-  /// Why a first message is refused whatever the host could do; nil: it is not.
+  /// Why a request is refused whatever the host could do; nil: it is not.
   private func obstacle(to request: GuardRequest, of client: ServedClient) -> String? {
+    if case .forward(let forwarding?) = request {
+      let family = client.keeper.client?.hello.places[0].address.family
+      let outside = forwarding.targets.first { target in
+        target.address.family != family || !networks.contains { $0.contains(target.address) }
+      }
+      guard client.isConfined else { return "only service addresses are forwarded" }
+      return outside.map { "the backend \($0.address) is outside vipguard's --networks" }
+    }
     guard let hello = request.hello, client.keeper.client == nil else { return nil }
     let others = clients.compactMap { $0 === client ? nil : $0.keeper.client?.hello }
     for place in hello.places
@@ -206,7 +214,7 @@ final class GuardLoop {
     case .released(let term): say("\(name)holds nothing after term \(term.number)")
     case .lost(let term, let loss):
       say("\(name)lost the address of term \(term.number): \(loss)")
-    case .announced: break
+    case .announced, .detected: break
     case .carrier(let isThere): say(name + (isThere ? "the link is back" : "the link is down"))
     case .conflict(let address, let stranger): sayOnce("\(stranger) says that it has \(address)")
     }

@@ -15,6 +15,7 @@ extension Keeper {
 
   func claim(_ term: Term, until: Instant) throws(CannotLetGo) -> [GuardReply] {
     try letGo(resetting: true)
+    client?.detection = nil
     guard let client else { return [] }
     let now = kernel.now()
     if let newest, term < newest.term { return [.refused(term, .staleTerm(known: newest.term))] }

@@ -9,7 +9,7 @@ extension Keeper {
     guard let client else { return [] }
     let now = kernel.now()
     switch client.phase {
-    case .free: return []
+    case .free: return detect(at: now)
     case .asking: return try conclude(at: now)
     case .holding(let holding):
       guard now < holding.until else { return try lose(.expired) }
@@ -20,6 +20,20 @@ extension Keeper {
       }
       return now >= holding.announceAt ? announceOnSchedule(at: now) : []
     }
+  }
+
+  private func detect(at now: Instant) -> [GuardReply] {
+    guard let client, let (left, next) = client.detection, now >= next else { return [] }
+    // Silence on a link without a carrier proves nothing.
+    let hasCarrier = client.hello.places.allSatisfy { kernel.hasCarrier($0) }
+    guard left > 0 || !hasCarrier else {
+      self.client?.detection = nil
+      return [.detected(nil)]
+    }
+    if hasCarrier { for place in client.hello.places { kernel.probe(place) } }
+    let wait = left == 1 ? Limits.detectionSilence : Limits.detectionInterval
+    self.client?.detection = (hasCarrier ? left - 1 : Limits.detectionProbes, now + wait)
+    return []
   }
 
   /// Tells some of the clients that wait for it; a renewal must not wait until all are told.
@@ -96,7 +110,7 @@ extension Keeper {
     case .free:
       // Most often the holder: remembered only as the answer to a question.
       self.client?.question?.answer = stranger
-      return []
+      return self.client?.detection.take() == nil ? [] : [.detected(stranger)]
     case .asking(let term, _):
       self.client?.phase = .free
       self.client?.question = nil

@@ -25,6 +25,8 @@ final class Keeper<Kernel: Machine> {
     var phase = Phase.free
     /// The last question to the segment.
     var question: Question?
+    /// Conflict detection that is in progress.
+    var detection: (probesLeft: Int, next: Instant)?
   }
 
   enum Phase: Hashable {
@@ -88,7 +90,7 @@ final class Keeper<Kernel: Machine> {
   var nextDeadline: Instant {
     guard let client else { return .distantFuture }
     switch client.phase {
-    case .free: return .distantFuture
+    case .free: return client.detection?.next ?? .distantFuture
     case .asking(_, let until):
       return min(until, (client.question?.asked ?? until) + Limits.answer)
     case .holding(let holding):
@@ -105,6 +107,15 @@ final class Keeper<Kernel: Machine> {
     case .hello, .serve: return []
     case .probe:
       ask()
+      return []
+    case .detect:
+      client?.detection = (Limits.detectionProbes, kernel.now())
+      return []
+    case .forward(let forwarding):
+      guard let place = client?.hello.places.first else { return [] }
+      do throws(MachineFault) { try kernel.forward(forwarding, at: place) } catch {
+        return [.unusable(error.description)]
+      }
       return []
     case .claim(let term, let until): return try claim(term, until: until)
     case .renew(let term, let until): return try renew(term, until: until)

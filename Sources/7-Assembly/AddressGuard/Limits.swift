@@ -38,4 +38,13 @@ enum Limits {
   static let readyOfTurn = 1024
   /// Events of one poll that are read from one source before the others have their turn.
   static let eventsOfTurn = 64
+  /// PROBE_NUM, PROBE_MIN and ANNOUNCE_WAIT of RFC 5227. Without its random delays, so that all
+  /// nodes become candidates together.
+  static let detectionProbes = 3
+  static let detectionInterval = TimeSpan.seconds(1)
+  static let detectionSilence = TimeSpan.seconds(2)
+  /// How often a managed unit is checked.
+  static let unitCheck = TimeSpan.seconds(1)
+  /// A unit is killed this long before its stop timeout ends, so that it is gone by then.
+  static let killAllowance = TimeSpan.milliseconds(500)
 }

@@ -20,6 +20,7 @@ final class LinuxMachine: Machine {
     var hasCarrier: Bool
     /// Whether the address was added and not removed since.
     var isKept = false
+    var isForwarding = false
     /// Who asked last whether the address is free.
     var asker: HardwareAddress?
 
@@ -81,6 +82,7 @@ final class LinuxMachine: Machine {
       if try AddressLease.removeLeftovers(of: place.address) {
         say("removed \(place.address), which an earlier guard had left")
       }
+      try? ForwardingTable(for: place.address).install(nil, by: gates)
       try HostCheck.pass(place)
       let interface = try NetworkInterface.named(place.interface)
       let watch = try NetworkWatch(for: place.address, on: interface)
@@ -121,6 +123,7 @@ final class LinuxMachine: Machine {
       attempt("remove") { () throws(NetworkFault) in try post.lease.remove() }
     }
     for post in posts {
+      if post.isForwarding { try? forward(nil, at: post.place) }
       attempt("dismantle") { () throws(NetworkFault) in try post.gate?.uninstall() }
     }
     posts = []
@@ -162,6 +165,19 @@ final class LinuxMachine: Machine {
     // Who asks first would find the stale holder, and wait.
     guard isHonest else { return }
     attempt("probe") { () throws(NetworkFault) in try post(at: place).segment.probe() }
+  }
+
+  func forward(_ forwarding: Forwarding?, at place: GuardHello.Place) throws(MachineFault) {
+    let post = post(at: place)
+    let table = ForwardingTable(for: place.address)
+    if forwarding != nil, post.gate == nil {
+      throw MachineFault("a balancer needs the nftables fence, which this kernel lacks")
+    }
+    guard forwarding == nil || table.isForwardingEnabled(on: place.interface) else {
+      throw MachineFault("IP forwarding is off on \(place.interface): run kvctl setup --balancer")
+    }
+    try told(place) { () throws(NetworkFault) in try table.install(forwarding, by: gates) }
+    post.isForwarding = forwarding != nil
   }
 
   func resetConnections(of place: GuardHello.Place) {

@@ -26,6 +26,8 @@ protocol Machine: AnyObject {
   func announce(_ place: GuardHello.Place)
   /// Asks the segment who has the address; answers come as `MachineEvent.claimed`. Best effort.
   func probe(_ place: GuardHello.Place)
+  /// Replaces the rules that forward a port of the address; nil removes them.
+  func forward(_ forwarding: Forwarding?, at place: GuardHello.Place) throws(MachineFault)
   /// Resets what connections of this host the address still has. Best effort.
   func resetConnections(of place: GuardHello.Place)
   /// Keeps what is to be written to the sockets that came with it, in the place of what was kept.

@@ -43,7 +43,9 @@ struct Kvctl: AsyncParsableCommand {
         ]),
       CommandGroup(
         name: "Virtual IP",
-        subcommands: [VipCommand.self, AddressCommand.self, EndpointsCommand.self]),
+        subcommands: [
+          VipCommand.self, AddressCommand.self, BalancerCommand.self, EndpointsCommand.self,
+        ]),
       CommandGroup(
         name: "Authentication",
         subcommands: [

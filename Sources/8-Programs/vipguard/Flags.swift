@@ -8,6 +8,8 @@ struct Flags: Equatable {
     case serve(socket: String, user: uid_t, networks: [IPNetwork])
     /// Remove what earlier guards left of these addresses, or of all when none is named, and end.
     case clean([IPAddress])
+    /// Run this systemd unit under the lease of the kvnode on standard input.
+    case hold(String)
     case help, version
   }
 
@@ -21,6 +23,7 @@ struct Flags: Equatable {
 
     usage: vipguard --socket PATH [--uid USER] [--networks LIST]
            vipguard --clean [ADDRESS ...]
+           vipguard --hold UNIT      started by the units that kvctl setup --unit writes
            vipguard --version
 
       --socket PATH   where kvnode connects; only its user and root may
@@ -45,6 +48,9 @@ struct Flags: Equatable {
         return
       case "--version":
         task = .version
+        return
+      case "--hold":
+        task = .hold(try Self.value(of: word, in: &rest))
         return
       case "--clean": wantsClean = true
       case "--socket": socket = try Self.value(of: word, in: &rest)

@@ -18,6 +18,7 @@ enum VIPGuard {
       switch flags.task {
       case .help: print(Flags.usage)
       case .version: print("vipguard " + String(cString: process_version()))
+      case .hold(let unit): try UnitHolder(unit).run()
       case .clean(let addresses): try GuardService.clean(addresses)
       case .serve(let socket, let user, let networks):
         try GuardService.serve(

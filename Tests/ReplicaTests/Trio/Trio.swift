@@ -120,7 +120,7 @@ struct Trio {
     self[number].nextDeadline = effects.nextDeadline
     self[number].events += effects.events
     self[number].serviceDeeds += effects.services
-    if let table = effects.serviceTable { self[number].serviceTable = table }
+    if let table = effects.serviceTable { self[number].serviceTable = table.map(\.service) }
     self[number].snapshotJobs += effects.snapshots
     self[number].scans += effects.scans
     for answer in effects.answers { self[number].answers[answer.tag] = answer.reply }

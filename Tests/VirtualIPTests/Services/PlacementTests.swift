@@ -51,6 +51,15 @@ struct PlacementTests {
     #expect(Set([found[1], found[2]]) == [.give(NodeID(2), .free), .give(NodeID(3), .free)])
   }
 
+  @Test("a holder that cannot hold its address loses it, even without a successor")
+  func unable() {
+    var node = Candidate(NodeID(1))
+    node.health[address(1)] = ServiceHealth(.unable, "conflict")
+    var placement = Placement(
+      [entry(1)], [node], holders: SortedMap([(address(1), NodeID(1))]), at: now)
+    #expect(placement.verdicts().values == [.nobody])
+  }
+
   @Test("a pool leaves an address without a node rather than give two to one")
   func pool() {
     let entries = (1...3).map { entry($0, .pool) }

@@ -72,7 +72,7 @@ extension World {
     _ effects: ReplicaEffects, _ node: SimulatedNode, _ process: NodeProcess
   ) throws(Violation) {
     for action in effects.address { try perform(action, by: node) }
-    if let table = effects.serviceTable { follow(table, by: node) }
+    if let table = effects.serviceTable { follow(table.map(\.service), by: node) }
     for deed in effects.services { perform(deed, by: node) }
     try checkAddress(node, process.view)
     for job in effects.storage { process.storage.submit(.job(job)) }

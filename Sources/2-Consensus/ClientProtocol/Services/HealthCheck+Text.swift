@@ -15,7 +15,9 @@ extension HealthCheck.Probe: CustomStringConvertible {
     guard let colon = text.firstIndex(of: ":"), text[colon...].hasPrefix("://") else { return nil }
     let rest = text[colon...].dropFirst(3)
     let slash = rest.firstIndex(of: "/") ?? rest.endIndex
-    guard let (address, port) = Self.place(rest[..<slash]) else { return nil }
+    let usual = text[..<colon] == "http" ? ":80" : text[..<colon] == "https" ? ":443" : ""
+    guard let (address, port) = Self.place(rest[..<slash]) ?? Self.place(rest[..<slash] + usual)
+    else { return nil }
     let path = slash == rest.endIndex ? "/" : String(rest[slash...])
     let isPath = path.utf8.count <= Limits.name && path.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
     switch text[..<colon] {

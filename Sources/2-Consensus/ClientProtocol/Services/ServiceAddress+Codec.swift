@@ -20,12 +20,19 @@ extension IPAddress {
 }
 
 extension ServiceAddress: BinaryCoded {
-  public var encodedSize: Int { 128 + name.utf8.count + 8 * nodes.count }
+  public var encodedSize: Int {
+    128 + name.utf8.count + 8 * nodes.count + (needsLevel4 ? options.encodedSize : 0)
+  }
+
+  /// Such an address has this bit in its policy's code, and ends with its options.
+  private static let hasOptions: UInt8 = 0x80
+
+  package var needsLevel4: Bool { options != ServiceOptions() }
 
   public func write(to writer: inout ByteWriter) {
     address.write(to: &writer)
     writer.write(text: name)
-    policy.write(to: &writer)
+    writer.write(policy.code | (needsLevel4 ? Self.hasOptions : 0))
     writer.write(optional: interface) { $0.write(text: $1) }
     writer.write(UInt32(nodes.count))
     for node in nodes { writer.write(node.number) }
@@ -33,12 +40,17 @@ extension ServiceAddress: BinaryCoded {
     writer.write(optional: hook) { $0.write(text: $1) }
     writer.write(optional: failback) { $0.write($1.nanoseconds) }
     writer.write(optional: apart) { $0.write(text: $1) }
+    if needsLevel4 { options.write(to: &writer) }
   }
 
   public init(from reader: inout ByteReader) throws(DecodingFault) {
     let address = try IPAddress(from: &reader)
     let name = try reader.readText(limit: Limits.name)
-    self.init(address, name: name, policy: try Policy(from: &reader))
+    let code = try reader.readUInt8()
+    guard let policy = Policy.allCases.first(where: { $0.code == code & ~Self.hasOptions }) else {
+      throw .unknown(Policy.codeName, value: UInt64(code))
+    }
+    self.init(address, name: name, policy: policy)
     interface = try reader.readOptionalText()
     for _ in 0..<(try reader.readCount(limit: Limits.nodes)) {
       nodes.append(NodeID(try reader.readUInt64()))
@@ -47,6 +59,10 @@ extension ServiceAddress: BinaryCoded {
     hook = try reader.readOptionalText()
     failback = try reader.readBool() ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
     apart = try reader.readOptionalText()
+    guard code & Self.hasOptions != 0 else { return }
+    options = try ServiceOptions(from: &reader)
+    // Below level 4 the bit is an unknown policy, and must stay one.
+    guard needsLevel4 else { throw .unknown(Policy.codeName, value: UInt64(code)) }
   }
 }
 

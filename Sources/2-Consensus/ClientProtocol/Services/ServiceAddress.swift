@@ -42,6 +42,10 @@ public struct ServiceAddress: Hashable, Sendable {
   public var failback: TimeSpan?
   /// The name of addresses that must not share a node with this one.
   public var apart: String?
+  package var options = ServiceOptions()
+
+  /// The address and the rest of its group.
+  package var addresses: [IPAddress] { [address] + options.group }
 
   public init(_ address: IPAddress, name: String, policy: Policy) {
     self.address = address

@@ -1,6 +1,7 @@
 package import BinaryCodec
 package import ClientProtocol
 internal import Determinism
+internal import NetworkTypes
 package import RaftTypes
 
 // Administrative requests that take more than one step.
@@ -55,6 +56,33 @@ extension RequestContext {
         throw .badRequest("node \(member.number) is no member: see `kvctl member ls`")
       }
       self.write(.service(operation), options, completion)
+    }
+  }
+
+  /// Defines a service address, unless the cluster itself uses it.
+  /// - Parameter asksForHookFailure: the request says whether hook failures count. Otherwise they
+  ///   do, where the cluster's level allows it.
+  package func defineAddress(
+    _ service: ServiceAddress, asksForHookFailure: Bool, _ options: WriteOptions,
+    _ completion: @escaping Completion<CommandResult>
+  ) {
+    step(.clusterStatus, completion) { reply throws(ClientError) in
+      guard case .status(let status) = reply else { throw .unexpectedReply }
+      var used = status.nodes.flatMap { node in
+        [node.clientAddress, node.peerAddress].map { ($0, "an address of node \(node.id.number)") }
+      }
+      if let vip = status.vip { used.append((vip.address, "the cluster's own virtual IP")) }
+      for (endpoint, owner) in used {
+        guard let address = HostPort(endpoint[...]).flatMap({ IPAddress($0.host) }),
+          service.addresses.contains(address)
+        else { continue }
+        throw .badRequest("\(address) is \(owner): choose an unused address")
+      }
+      var service = service
+      if !asksForHookFailure {
+        service.options.hookFailureCounts = service.hook != nil && status.level > Level(3)
+      }
+      self.write(.service(.define(service)), options, completion)
     }
   }
 

@@ -62,6 +62,21 @@ package final class Services {
       timeout: timeout ?? Limits.synchronizeTimeout, minIndex: nil, to: handler, tag: 0)
   }
 
+  /// Asks the leader to hand over to `node`, unless the leader is a preferred one itself.
+  package func requestLeadership(for node: NodeID) {
+    func send(_ request: ClientRequest, _ next: @escaping (ClientReply) -> Void) {
+      submit(
+        request, as: .cluster, timeout: Limits.synchronizeTimeout, minIndex: nil,
+        to: ReplyHandler(next), tag: 0)
+    }
+    send(.clusterStatus) { reply in
+      guard case .status(let status) = reply.body,
+        status.nodes.first(where: { $0.id == status.leader })?.details?.isPreferredLeader == false
+      else { return }
+      send(.transferLeadership(to: node)) { _ in }
+    }
+  }
+
   /// Validates and encodes a write, and draws the ID of a lease that it creates.
   package func encode(
     _ operation: Command.Operation, _ options: WriteOptions = WriteOptions()

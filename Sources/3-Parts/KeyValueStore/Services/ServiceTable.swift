@@ -57,6 +57,16 @@ public struct ServiceTable: Sendable {
       return .refused(.tooManyServices(limit: UInt64(Limits.services)))
     }
     var entry = entries[service.address] ?? ServiceEntry(service)
+    // One hold covers a group and a unit. Shared or changed, they could be on two hosts at once.
+    let (old, new) = (entry.service.options, service.options)
+    let isTaken = entries.contains { address, other in
+      let sharesUnit = new.unit != nil && other.service.options.unit?.name == new.unit?.name
+      return address != service.address
+        && (sharesUnit || other.service.addresses.contains(where: service.addresses.contains))
+    }
+    guard !isTaken, old.group == new.group, old.unit ?? new.unit == new.unit else {
+      return .refused(.serviceConflict)
+    }
     entry.service = service
     entry.isLeaving = false
     entries[service.address] = entry

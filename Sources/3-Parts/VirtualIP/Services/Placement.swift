@@ -66,8 +66,10 @@ struct Placement {
       return .give(next, reason(entry))
     }
     guard let (next, reason) = successor(of: holder, entry) else {
-      let isHealthy = state(of: holder, for: address) == .healthy
-      return entry.service.policy == .follow && !isHealthy ? .nobody : .stay
+      let state = state(of: holder, for: address)
+      // A host that cannot hold the address must not pass for its holder.
+      return state == .unable || entry.service.policy == .follow && state != .healthy
+        ? .nobody : .stay
     }
     places[address] = next
     return .give(next, reason)

@@ -149,7 +149,7 @@ package struct ServiceDirector: Hashable, Sendable {
       guard isKnown(entry, at: now) else { return nil }
       return ask(.pass(address, over: nil, next: next), entry, at: now)
     }
-    let end = subleases.end(of: hold)
+    let end = subleases.end(of: hold, stopTimeout: entry.service.options.unit?.stopTimeout ?? .zero)
     if now >= end {
       subleases.close(hold.number)
       return ask(.pass(address, over: hold.number, next: next), entry, at: now)
@@ -235,6 +235,18 @@ package struct ServiceDirector: Hashable, Sendable {
   private func isThere(_ hold: ServiceHold, at now: Instant) -> Bool {
     guard let heard = heard[hold.node.number], heard.report.life == hold.life else { return false }
     return now < heard.at + times.silence && !subleases.isReleased(hold.number)
+  }
+
+  /// Why each address that does not serve is down, a sentence each.
+  package func outages(_ entries: [ServiceEntry]) -> [String] {
+    entries.filter { !$0.isLeaving }.compactMap { entry in
+      let name = "\(entry.service.name) at \(entry.service.address)"
+      guard let holder = entry.hold?.node else { return "\(name) has no holder" }
+      guard let health = heard[holder.number]?.report.health[entry.service.address],
+        health.state != .healthy
+      else { return nil }
+      return "\(name) is down on its holder, node \(holder.number) (\(health.remark.prefix(100)))"
+    }
   }
 
   /// The table for people.

@@ -4,6 +4,6 @@ package import ClientProtocol
 /// or a simulated segment. What happens comes back as `ServiceEvent`s.
 package protocol ServicePort: AnyObject {
   /// These are the addresses there are now: their health is wanted.
-  func follow(_ services: [ServiceAddress])
+  func follow(_ entries: [ServiceEntry])
   func perform(_ deed: ServiceDeed)
 }

@@ -55,8 +55,9 @@ struct Subleases: Hashable, Sendable {
   func isReleased(_ number: UInt64) -> Bool { released.contains(number) }
 
   /// When it is over, whatever became of its holder.
-  func end(of hold: ServiceHold) -> Instant {
+  /// - Parameter stopTimeout: how long its managed unit may outlast the address.
+  func end(of hold: ServiceHold, stopTimeout: TimeSpan = .zero) -> Instant {
     if released.contains(hold.number) { return Instant(nanoseconds: 0) }
-    return max(elected, allowed[hold.number] ?? elected) + hold.linger.stretched
+    return max(elected, allowed[hold.number] ?? elected) + (hold.linger + stopTimeout).stretched
   }
 }

@@ -53,7 +53,14 @@ struct ServiceAddresses: Sendable {
     isDrained = table.drained.contains(node.settings.id)
     holder?.follow(table.entries.values, at: node.now)
     isInUse = !table.entries.isEmpty || holder?.isIdle == false
-    node.effects.serviceTable = table.entries.values.filter { !$0.isLeaving }.map(\.service)
+    node.effects.serviceTable = table.entries.values.filter { !$0.isLeaving }
+  }
+
+  var held: [IPAddress] { holder?.held ?? [] }
+
+  /// Only the leader knows.
+  func outages(_ node: ReplicaState) -> [String] {
+    node.isEstablishedLeader ? director.outages(node.store.services.entries.values) : []
   }
 
   // MARK: Holding

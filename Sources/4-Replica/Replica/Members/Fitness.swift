@@ -71,7 +71,11 @@ struct Fitness: Sendable {
   private static let longestRest = TimeSpan.seconds(300)
 
   /// Each hand-over that follows another soon is followed by a longer rest.
-  mutating func handsOver(at now: Instant) {
+  mutating func handsOver(at now: Instant, backingOff: Bool = true) {
+    guard backingOff else {
+      restUntil = now + leastRest / 4
+      return
+    }
     if now > restUntil + rest * 8 { rest = leastRest }
     restUntil = now + rest
     rest = min(rest * 2, Self.longestRest)

@@ -1,6 +1,6 @@
 /// One step of an nf_tables rule: a name and its attributes (linux/netfilter/nf_tables.h, `enum
 /// nft_expr_attributes`). All numbers are in network order; every value goes through register 1.
-struct Expression {
+struct Expression: Sendable {
   private static let register: [UInt8] = ByteOrder.network(UInt32(1))  // NFT_REG_1
 
   /// What a rule can ask about a packet's surroundings (`enum nft_meta_keys`).
@@ -26,7 +26,7 @@ struct Expression {
   let name: String
   private let attributes: [(type: UInt16, value: Value)]
 
-  private enum Value {
+  private enum Value: Sendable {
     case bytes([UInt8])
     case nest([(type: UInt16, value: Value)])
   }
@@ -40,11 +40,12 @@ struct Expression {
     Expression("meta", [(1, .bytes(register)), (2, number(meta.rawValue))])
   }
 
-  static func load(_ header: Header, offset: Int, count: Int) -> Expression {
+  /// - Parameter after: bytes at the start of the register that stay, a multiple of four.
+  static func load(_ header: Header, offset: Int, count: Int, after: Int = 0) -> Expression {
     Expression(
       "payload",
       [
-        (1, .bytes(register)), (2, number(header.rawValue)), (3, number(UInt32(offset))),
+        (1, register(after: after)), (2, number(header.rawValue)), (3, number(UInt32(offset))),
         (4, number(UInt32(count))),
       ])
   }
@@ -62,6 +63,60 @@ struct Expression {
     let inverted: UInt32 = 1  // NFT_LOOKUP_F_INV
     return Expression(
       "lookup", [(1, text(set)), (2, .bytes(register)), (4, number(id)), (5, number(inverted))])
+  }
+
+  /// What connection tracking knows of a packet (`enum nft_ct_keys`).
+  enum Tracking: UInt32 {
+    case state = 0
+    case destinationPort = 12
+    case destinationV4 = 20
+    case destinationV6 = 22
+  }
+
+  /// Addresses and ports are those of the connection's first packet.
+  static func load(_ key: Tracking) -> Expression {
+    let direction: [(type: UInt16, value: Value)] = key == .state ? [] : [(3, .bytes([0]))]
+    return Expression("ct", [(1, .bytes(register)), (2, number(key.rawValue))] + direction)
+  }
+
+  static func load(_ value: [UInt8]) -> Expression {
+    Expression("immediate", [(1, .bytes(register)), (2, .nest([(1, .bytes(value))]))])
+  }
+
+  /// Replaces the register's first `count` bytes by their Jenkins hash.
+  static func hash(count: Int, modulo: Int, seed: UInt32) -> Expression {
+    Expression(
+      "hash",
+      [
+        (1, .bytes(register)), (2, .bytes(register)), (3, number(UInt32(count))),
+        (4, number(UInt32(modulo))), (5, number(seed)),
+      ])
+  }
+
+  /// Replaces the register by its value in a map of the same batch.
+  static func map(_ name: String, id: UInt32) -> Expression {
+    Expression(
+      "lookup", [(1, text(name)), (2, .bytes(register)), (3, .bytes(register)), (4, number(id))])
+  }
+
+  /// DNAT to the address in the register and the port after it.
+  static func translateDestination(family: UInt8, addressLength: Int) -> Expression {
+    Expression(
+      "nat",
+      [
+        (1, number(1)), (2, number(UInt32(family))), (3, .bytes(register)),
+        (5, register(after: addressLength)),
+      ])
+  }
+
+  /// SNAT to the address in the register. The kernel keeps the source port if it is free.
+  static func translateSource(family: UInt8) -> Expression {
+    Expression("nat", [(1, number(0)), (2, number(UInt32(family))), (3, .bytes(register))])
+  }
+
+  /// Register 1 begins with the four-byte register NFT_REG32_00, whose number is 8.
+  private static func register(after bytes: Int) -> Value {
+    bytes == 0 ? .bytes(register) : number(UInt32(8 + bytes / 4))
   }
 
   /// Turns the eight bytes of the register from the host's order into the network's.

@@ -1,4 +1,4 @@
-/// Changes to one table of nf_tables' netdev family that take effect together or not at all
+/// Changes to one table of nf_tables that take effect together or not at all
 /// (linux/netfilter/nfnetlink.h, linux/netfilter/nf_tables.h).
 struct TableBatch {
   /// Where on an interface a chain listens (linux/netfilter.h, `enum nf_dev_hooks`).
@@ -10,7 +10,10 @@ struct TableBatch {
   let table: String
   private var body: [NetlinkMessage] = []
 
-  init(_ table: String) { self.table = table }
+  private let family: UInt8
+
+  /// - Parameter family: an NFPROTO_ number; netdev by default.
+  init(_ table: String, family: UInt8 = 5) { (self.table, self.family) = (table, family) }
 
   /// What to send: NFNL_MSG_BATCH_BEGIN (16), the changes, NFNL_MSG_BATCH_END (17).
   var messages: [NetlinkMessage] {
@@ -67,6 +70,42 @@ struct TableBatch {
     }
   }
 
+  /// NFT_MSG_NEWCHAIN: one of type `filter` or `nat` at an IP hook (`enum nf_inet_hooks`).
+  mutating func addChain(_ name: String, type: String, hook: UInt32, priority: Int32) {
+    change(3, .create) {
+      $0.attribute(3, name)
+      $0.nest(4) {
+        $0.attribute(1, ByteOrder.network(hook))
+        $0.attribute(2, ByteOrder.network(priority))
+      }
+      $0.attribute(7, type)
+    }
+  }
+
+  /// NFT_MSG_NEWSET and NFT_MSG_NEWSETELEM: a map from 0, 1, … to `values`, which are equally long.
+  mutating func addMap(_ name: String, id: UInt32, valueType: UInt32, _ values: [[UInt8]]) {
+    change(9, .create) {
+      $0.attribute(2, name)
+      $0.attribute(3, ByteOrder.network(UInt32(0x8)))  // NFTA_SET_FLAGS: NFT_SET_MAP
+      $0.attribute(4, ByteOrder.network(UInt32(19)))  // nft(8)'s `mark`, a number in host order
+      $0.attribute(5, ByteOrder.network(UInt32(4)))
+      $0.attribute(6, ByteOrder.network(valueType))
+      $0.attribute(7, ByteOrder.network(UInt32(values.first?.count ?? 0)))
+      $0.attribute(10, ByteOrder.network(id))
+    }
+    change(12, .create) {
+      $0.attribute(2, name)
+      $0.nest(3) { list in
+        for (key, value) in values.enumerated() {
+          list.nest(1) { element in
+            element.nest(1) { $0.attribute(1, ByteOrder.host(UInt32(key))) }
+            element.nest(2) { $0.attribute(1, value) }
+          }
+        }
+      }
+    }
+  }
+
   /// NFT_MSG_NEWRULE at the chain's end.
   mutating func addRule(to chain: String, _ expressions: [Expression]) {
     change(6, [.create, .append]) {
@@ -108,9 +147,9 @@ struct TableBatch {
     _ type: UInt16, _ flags: NetlinkMessage.Flags,
     _ attributes: (inout NetlinkMessage) -> Void = { _ in }
   ) {
-    // NFNL_SUBSYS_NFTABLES in the upper byte; struct nfgenmsg: NFPROTO_NETDEV, version, resource 0.
+    // NFNL_SUBSYS_NFTABLES in the upper byte; struct nfgenmsg: family, version, resource 0.
     var message = NetlinkMessage(
-      10 << 8 | type, flags.union(.acknowledge), header: [5, 0, 0, 0])
+      10 << 8 | type, flags.union(.acknowledge), header: [family, 0, 0, 0])
     message.attribute(1, table)  // NFTA_{TABLE_NAME, SET_TABLE, CHAIN_TABLE, RULE_TABLE, …}
     attributes(&message)
     body.append(message)

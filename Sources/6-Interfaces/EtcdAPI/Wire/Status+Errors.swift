@@ -115,7 +115,8 @@ extension Status {
     case .compacted, .futureRevision, .sessionExpired, .staleSequence, .answerForgotten,
       .tooManySessions, .leaseNotFound, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
-      .serviceNotFound, .tooManyServices, .notSignedIn, .signInAgain, .forbidden, .comparesTooMuch:
+      .serviceNotFound, .tooManyServices, .serviceConflict, .notSignedIn, .signInAgain, .forbidden,
+      .comparesTooMuch:
       self.init(ClientError(refusal))
     case .rights(let fault): self.init(fault)
     case .malformed:

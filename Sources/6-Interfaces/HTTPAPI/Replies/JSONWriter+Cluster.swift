@@ -44,6 +44,7 @@ extension JSONWriter {
     member("uptime_seconds", details.uptimeSeconds)
     if let age = details.backupAgeSeconds { member("backup_age_seconds", age) }
     if let left = details.certificateSecondsLeft { member("certificate_seconds_left", left) }
+    if details.isWitness { member("witness", true) }
     guard let lag = details.lagMilliseconds else { return }
     name("lag_seconds")
     value(Double(lag) / 1000)

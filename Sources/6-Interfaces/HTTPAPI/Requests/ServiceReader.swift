@@ -22,8 +22,10 @@ struct ServiceReader {
   private var hook: String?
   private var failback: TimeSpan?
   private var apart: String?
+  private var options = ServiceOptionsReader()
 
-  static func read(_ body: Bytes) throws(ClientError) -> ServiceAddress {
+  /// - Returns: also whether the body has `hook_failure`.
+  static func read(_ body: Bytes) throws(ClientError) -> (ServiceAddress, Bool) {
     var reader = ServiceReader()
     do throws(JSONFault) {
       var scanner = JSONScanner(body)
@@ -33,13 +35,13 @@ struct ServiceReader {
     } catch {
       throw .badRequest(#"the address cannot be read, it is as {"address":"10.0.0.50"}: \#(error)"#)
     }
-    return try reader.service()
+    return (try reader.service(), reader.options.hookFailureCounts != nil)
   }
 
   private mutating func take(_ name: String, _ scanner: inout JSONScanner) throws(JSONFault) {
     let start = scanner.offset
     switch name {
-    case "address": address = IPAddress(try scanner.readString())
+    case "address": address = Self.address(try scanner.readString())
     case "name": self.name = try scanner.readString()
     case "policy":
       guard let policy = ServiceAddress.Policy(rawValue: try scanner.readString()) else {
@@ -65,13 +67,25 @@ struct ServiceReader {
     case "failback": failback = try Self.span(&scanner)
     case "apart": apart = try scanner.readString()
     default:
+      guard try !options.take(name, &scanner) else { return }
       throw .expected(
         "address, name, policy, interface, nodes, check, interval, timeout, rise, fall, hook, "
-          + "failback or apart", at: start)
+          + "failback, apart, " + ServiceOptionsReader.names, at: start)
     }
   }
 
-  private static func span(_ scanner: inout JSONScanner) throws(JSONFault) -> TimeSpan {
+  /// An address that other hosts can reach. A prefix length is ignored: it is held as /32 or /128.
+  static func address(_ text: String) -> IPAddress? {
+    let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+    guard let address = IPAddress(String(parts[0])), !address.isLoopback, !address.isMulticast,
+      !address.isUnspecified,
+      parts.count == 1
+        || parts.count == 2 && Int(UInt8(parts[1]) ?? .max) <= 8 * address.bytes.count
+    else { return nil }
+    return address
+  }
+
+  static func span(_ scanner: inout JSONScanner) throws(JSONFault) -> TimeSpan {
     let start = scanner.offset
     guard let span = Duration.milliseconds(try scanner.readBytes()), span <= 86_400_000 else {
       throw .expected("a time up to a day, such as \"10s\"", at: start)
@@ -80,7 +94,7 @@ struct ServiceReader {
   }
 
   private func service() throws(ClientError) -> ServiceAddress {
-    guard let address, !address.isLoopback, !address.isMulticast, !address.isUnspecified else {
+    guard let address else {
       throw .badRequest("address must be one that other hosts can reach, such as 10.0.0.50")
     }
     var service = ServiceAddress(
@@ -100,6 +114,7 @@ struct ServiceReader {
     service.apart = try named("apart", apart)
     service.failback = failback
     service.check = try check()
+    service.options = try options.options(of: service)
     if service.policy == .follow, service.check == nil {
       throw .badRequest("an address with the policy follow needs a check that tells whom to follow")
     }

@@ -48,10 +48,13 @@ enum NodeRoutes {
       .get, "/readyz/{check}",
       """
       one check of `/readyz?verbose`, or etcd's `data_corruption`, `serializable_read`, \
-      `linearizable_read` or `non_learner`
+      `linearizable_read` or `non_learner`. For `vip` or a service address: 200 only on its holder
       """, [.verbose], for: .anonymous
     ) { request, server, response throws(ClientError) in
-      let checks = server.port.condition.checks(named: String(decoding: request.key, as: UTF8.self))
+      let name = String(decoding: request.key, as: UTF8.self)
+      let checks =
+        server.port.holds(name).map { [NodeCondition.Check(name: name, isPassed: $0)] }
+        ?? server.port.condition.checks(named: name)
       guard !checks.isEmpty else { throw .noSuchCheck }
       try response.probe(
         checks.allSatisfy(\.isPassed), checks, verbose: request.parameters.flag(.verbose))

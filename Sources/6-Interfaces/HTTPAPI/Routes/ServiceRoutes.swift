@@ -20,10 +20,12 @@ enum ServiceRoutes {
       """
       `{"address":"10.0.0.50","name":"web","policy":"spread"}` creates or updates a service \
       address
-      """
-    ) { request, _ throws(ClientError) in
-      let service = try ServiceReader.read(request.body)
-      return .write(.service(.define(service)), .serviceChanged)
+      """, for: .root
+    ) { request, limits throws(ClientError) in
+      let (service, isExplicit) = try ServiceReader.read(request.body)
+      return try request.serve(limits, as: .serviceChanged) {
+        $0.defineAddress(service, asksForHookFailure: isExplicit, request.writeOptions, $1)
+      }
     },
     Route(.delete, "/v1/addresses/{address}", "releases and removes the address") {
       request, _ throws(ClientError) in
@@ -137,6 +139,8 @@ extension JSONWriter {
     member("hook", orNull: service.hook)
     member("apart", orNull: service.apart)
     member("failback_ms", orNull: service.failback?.milliseconds)
+    name("definition")
+    writeDefinition(of: service)
     name("history")
     beginArray()
     for past in entry.past {

@@ -116,6 +116,7 @@ extension ReplyReader {
     var details = found ?? NodeDetails()
     switch name {
     case "host": details.host = try scanner.readString()
+    case "witness": details.isWitness = try scanner.readBool()
     case "version": details.version = try scanner.readString()
     case "uptime_seconds": details.uptimeSeconds = try scanner.readUInt64()
     case "backup_age_seconds": details.backupAgeSeconds = try scanner.readUInt64()

@@ -41,6 +41,11 @@ extension ReplyReader {
       case "hook": entry.hook = try optionalText(&scanner)
       case "apart": entry.apart = try optionalText(&scanner)
       case "failback_ms": entry.failback = try optionalNumber(&scanner).map { .milliseconds($0) }
+      case "definition":
+        try scanner.beginObject()
+        while let name = try scanner.nextMember() {
+          entry.definition[name] = String(decoding: try scanner.skipValue(), as: UTF8.self)
+        }
       case "history": entry.history = try array(&scanner, of: pastHolder)
       default: return false
       }

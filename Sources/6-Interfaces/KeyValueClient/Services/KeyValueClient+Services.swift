@@ -18,6 +18,14 @@ extension KeyValueClient {
       HTTPRequest(post: "/v1/addresses", definition.writeMembers), ifUnknown: ifUnknown)
   }
 
+  /// The same from the members of a definition, each as JSON.
+  package func defineServiceAddress(members: [String: String]) async throws(ClientError) {
+    let body = members.sorted(by: <).map { "\"\($0)\":\($1)" }.joined(separator: ",")
+    try await send(
+      HTTPRequest(.post, "/v1/addresses", body: Array("{\(body)}".utf8)[...]),
+      ifUnknown: .sendAgain)
+  }
+
   /// Removes a service address. It stays in the list until its holder has released it.
   public func removeServiceAddress(
     _ address: String, ifUnknown: UnknownOutcome = .fail

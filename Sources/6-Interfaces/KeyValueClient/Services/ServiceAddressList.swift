@@ -27,6 +27,8 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var toleratedFailures: UInt64 = 0
     /// Recent holders, oldest first.
     public internal(set) var history: [PastHolder] = []
+    /// The members of its definition, each as JSON; empty from older servers.
+    package internal(set) var definition: [String: String] = [:]
   }
 
   /// A period in which a node held an address.
@@ -57,4 +59,11 @@ public struct ServiceAddressList: Hashable, Sendable {
 
   public let addresses: [Address]
   public let nodes: [Node]
+
+  /// Whether the address has a holder that reports no problem with it.
+  package func isServing(_ address: Address) -> Bool {
+    guard let holder = address.holder else { return false }
+    let health = nodes.first { $0.id == holder }?.health.first { $0.address == address.address }
+    return health?.state ?? .healthy == .healthy
+  }
 }

@@ -83,6 +83,27 @@ struct MachineConfiguration {
     return [(.vipMode, "interface"), (.vipAddress, list), (.vipInterface, interface)]
   }
 
+  /// The `addresses` settings for a list of networks. Without one, a new installation allows its
+  /// own subnet, and programs from a directory that only root can fill.
+  func serviceNetworks(_ text: String?, beside host: String) throws(CommandFailure) -> Values {
+    let programs: Values =
+      base[.addressesPrograms] == nil ? [(.addressesPrograms, "/etc/quoin/programs")] : []
+    guard let text else {
+      guard ServiceManager.isPresent, original == nil, let own = IPAddress(host),
+        let network = HostInterface.subnet(of: own)?.network
+      else { return [] }
+      return [(.addressesNetworks, "\(network)")] + programs
+    }
+    if text == "none", base[.addressesNetworks] == nil { return [] }
+    guard text.split(separator: ",").allSatisfy({ IPNetwork(String($0)) != nil }), !text.isEmpty
+    else {
+      throw CommandFailure(
+        "--networks takes networks such as 10.0.0.0/24; to allow none after the first setup, edit "
+          + path, status: .usage)
+    }
+    return [(.addressesNetworks, text)] + programs
+  }
+
   /// What this machine takes over from a member. Its own `vip` and `backup` sections take
   /// precedence.
   /// - Parameter needsVIP: false for a machine that has been given one, or that never leads.

@@ -16,6 +16,7 @@ extension MachineSetup {
     package let standing: Standing
     /// Members that do not respond.
     package let unreachable: [NodeID]
+    package let voters: Int
   }
 
   /// Joins a cluster with TLS. The token is needed only once: its certificates stay when a later
@@ -163,7 +164,9 @@ extension MachineSetup {
     }
     let latest = (try? await cluster.status()) ?? status
     let unreachable = latest.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
-    return Joined(node: node, standing: goal, unreachable: unreachable)
+    return Joined(
+      node: node, standing: goal, unreachable: unreachable,
+      voters: latest.nodes.count { $0.standing == .voter })
   }
 
   /// A cluster that has just been created, or has just lost the machine that is being replaced,

@@ -18,6 +18,12 @@ package struct MachineSetup {
     /// An IP address, or "none"; nil: as the cluster or the configuration has it.
     package var vip: String?
     package var backups: String?
+    package var isWitness = false
+    /// For service addresses: a list, or "none"; nil: as configured, or else this host's subnet.
+    package var networks: String?
+    package var units: [String] = []
+    package var enablesForwarding = false
+    package var guardProgram = "/usr/bin/vipguard"
 
     package init() {}
   }
@@ -31,6 +37,7 @@ package struct MachineSetup {
   let configuration: MachineConfiguration
   let hasOwnVIP: Bool
   let monitor: any ProgressMonitor
+  private let hosting: ServiceHosting
   private let chosen: MachineConfiguration.Values
 
   /// Changes nothing, except to finish an interrupted creation.
@@ -43,11 +50,20 @@ package struct MachineSetup {
     (self.client, self.peer, self.monitor) = (client, peer, monitor)
     directory = try Self.checked(directory: options.data, "--data")
     configuration = try MachineConfiguration(at: options.configuration)
-    hasOwnVIP = options.vip != nil
+    hasOwnVIP = options.vip != nil || options.isWitness
+    hosting = ServiceHosting(
+      units: options.units, enablesForwarding: options.enablesForwarding,
+      program: options.guardProgram)
+    try await hosting.check()
     try OwnAddress.check(client.host)
     var chosen = try MachineConfiguration.virtualAddress(options.vip ?? "none", beside: client.host)
     if let backups = options.backups {
       chosen.append((.backupTo, try Self.checked(directory: backups, "--backup")))
+    }
+    if options.isWitness {
+      chosen.append((.nodeWitness, "on"))
+    } else {
+      chosen += try configuration.serviceNetworks(options.networks, beside: client.host)
     }
     self.chosen = chosen
     try ClusterCreation.finishInterrupted(directory)
@@ -155,6 +171,7 @@ package struct MachineSetup {
     }
     do throws(CommandFailure) {
       try await ServiceManager.allow(directories)
+      try await hosting.apply(revised)
       try await ServiceManager.start(
         restarting: existing == nil || isChanged)
       try await ServiceManager.enable()

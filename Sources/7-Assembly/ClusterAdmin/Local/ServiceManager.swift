@@ -54,7 +54,11 @@ enum ServiceManager {
   /// Starts the node with the machine from now on.
   static func enable() async throws(CommandFailure) { try await control("enable", unit) }
 
-  private static func control(_ words: String...) async throws(CommandFailure) {
+  static func isInstalled(_ unit: String) async throws(CommandFailure) -> Bool {
+    try await run(["systemctl", "cat", "--", unit]).succeeded
+  }
+
+  static func control(_ words: String...) async throws(CommandFailure) {
     let (succeeded, output) = try await run(["systemctl"] + words)
     guard !succeeded else { return }
     throw CommandFailure("systemctl \(words.joined(separator: " ")) failed: \(output)")

@@ -25,6 +25,8 @@ final class AddressHost {
     /// - Parameter term: nil if it concerns no current hold.
     case lost(_ term: Term?, AddressLoss)
     case released(Term)
+    /// Conflict detection has ended: this host uses the address, or none does.
+    case detected(HardwareAddress?)
     /// The guard is gone, and with it the hold or the pending claim, if any.
     case disconnected(held: Term?, claiming: Term?)
   }
@@ -34,6 +36,8 @@ final class AddressHost {
   var onEvent: (Event) -> Void = { _ in }
   /// The connections on which the guard tells the peers that this process is gone.
   var heirs = Heirs() { didSet { leaveWill() } }
+  /// False while the end of the address is not the end of the hold.
+  var leavesWill = true { didSet { leaveWill() } }
 
   /// Nil until the guard has answered.
   private(set) var standings: [GuardStanding]?
@@ -159,7 +163,7 @@ final class AddressHost {
   }
 
   private func leaveWill() {
-    guard let term else { return }
+    guard leavesWill, let term else { return }
     // If it cannot be sent, a successor has to wait for the lease to expire.
     let sockets = heirs.sockets().prefix(GuardProtocol.Limits.willSockets)
     _ = link?.send(.lastWill(heirs.word(will(term))), passing: Array(sockets))
@@ -192,6 +196,7 @@ final class AddressHost {
       guard self.term == term else { return onEvent(.lost(nil, AddressLoss(loss))) }
       (held, claiming, leaseEnd) = (nil, nil, nil)
       onEvent(.lost(term, AddressLoss(loss)))
+    case .detected(let user): onEvent(.detected(user))
     case .announced(_, let at): announced = at
     case .carrier(let isUp):
       hasCarrier = isUp

@@ -95,6 +95,7 @@ final class GuardedAddress: NodeAddress {
     case .ready(let standings):
       for (place, standing) in zip(hello.places, standings) { logTier(standing.tier, of: place) }
       if let tier { offer(.addressTerms(VirtualAddress.terms(tier, times))) }
+    case .detected: break
     case .changed, .released: break
     case .claimed(let term):
       server.admitToVirtualAddress()

@@ -25,6 +25,7 @@ package struct NodeConfiguration: Sendable {
   let security: SecuritySettings
   let virtualAddress: VirtualAddress
   let services: ServiceSettings
+  let leadership: LeadershipPreference
   let consensus: Settings
   let history: HistoryLimit
   /// Nil: what suits the machine.
@@ -67,6 +68,7 @@ package struct NodeConfiguration: Sendable {
     consensus = try Self.profile(values).with(leaseReads: Self.leaseReads(values))
     virtualAddress = try VirtualAddress(values, beside: client)
     services = try ServiceSettings(values)
+    leadership = try LeadershipPreference(values)
     security = try SecuritySettings(
       values, node: self.id.number, data: data,
       hosts: Self.hosts(client, peer, virtualAddress, ownNames + (values.list(.httpNames) ?? [])))

@@ -62,6 +62,9 @@ extension ClientGateway {
         "quoin_cluster_can_lose",
         "Voters that can fail without losing quorum. Leader only.",
         Double(replica.state.core.spareVoters))
+      page.gauge(
+        "quoin_service_addresses_down", "Service addresses without a healthy holder. Leader only.",
+        Double(replica.serviceOutages.count))
     }
     page.gauge("quoin_raft_last_index", "Last log index.", Double(status.lastIndex.number))
     page.gauge(

@@ -6,6 +6,7 @@ import Glibc
 import HTTPAPI
 import KeyValueStore
 import NIOCore
+import NetworkTypes
 import NodeRuntime
 import PeerSockets
 import PosixStorage
@@ -112,6 +113,12 @@ final class ClientGateway: RequestPort {
     return .init(
       name: "member", isPassed: isMember,
       detail: isMember ? "" : "this node is no member of the cluster (any more): stop it")
+  }
+
+  func holds(_ name: String) -> Bool? {
+    guard name != "vip" else { return replica?.replica.holdsAddress }
+    // Also for an address that is not defined, so that no anonymous caller can list them.
+    return IPAddress(name).map { replica?.replica.heldServiceAddresses.contains($0) == true }
   }
 
   var addressReport: AddressReport {

@@ -98,7 +98,9 @@ final class Node: RunningNode {
       address: address, log: log)
     let turns = replica
     services = configuration.serviceSetting(identity, on: loop, log: log).map { setting in
-      ServiceHost(setting) { [weak turns] in turns?.offer($0) }
+      var setting = setting
+      setting.values = { [weak turns] in turns?.replica.state.store.registrations(under: $0) ?? [] }
+      return ServiceHost(setting) { [weak turns] in turns?.offer($0) }
     }
     replica.services = services
     target.value = replica
@@ -113,7 +115,7 @@ final class Node: RunningNode {
   private func wire(_ disk: RecoveredDisk) {
     gateway.snapshots = snapshots
     gateway.security = security
-    gateway.reporter = StatusReporter(gateway, on: loop)
+    gateway.reporter = StatusReporter(gateway, configuration.leadership, on: loop)
     security.memberHosts = { [weak replica, id = configuration.id] in
       let own = replica?.replica.state.core.membership?.members[id]
       return own.flatMap { Endpoint($0.clientAddress) }.map { [$0.host] } ?? []
@@ -145,6 +147,7 @@ final class Node: RunningNode {
       self.address.start()
     }.map {
       for position in self.damaged.prefix(1) { self.replica.offer(.snapshotDamaged(position)) }
+      self.services?.releaseLeftovers()
       self.replica.start()
       self.authentication.start()
       self.watchMemory()
@@ -192,8 +195,8 @@ final class Node: RunningNode {
     let released = address.stop()
     etcd.drain()
     authentication.stop()
-    services?.stop()
-    return server.drain(within: .seconds(1)).and(released).assumeIsolated().flatMap { _ in
+    let idle = services?.stop() ?? loop.makeSucceededVoidFuture()
+    return server.drain(within: .seconds(1)).and(released).and(idle).assumeIsolated().flatMap { _ in
       self.hub.close()
     }.flatMap {
       let backedUp = self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
@@ -303,6 +306,7 @@ extension ReplicaSettings {
       virtualAddress: configuration.virtualAddress.text)
     history = configuration.history
     addressTerms = configuration.virtualAddress.terms(configuration.consensus)
+    isWitness = configuration.leadership == .witness
     makesBackups = configuration.backups != nil
     servesAddresses = !configuration.services.networks.isEmpty
   }

@@ -22,7 +22,12 @@ final class StatusReporter {
   private let host = ProcessFacts.hostName
   private var next: Scheduled<Void>?
 
-  init(_ gateway: ClientGateway, on loop: any EventLoop) {
+  private let leadership: LeadershipPreference
+  /// For how many reports in a row this node has been a follower that could lead.
+  private var healthySeconds: UInt64 = 0
+
+  init(_ gateway: ClientGateway, _ leadership: LeadershipPreference, on loop: any EventLoop) {
+    self.leadership = leadership
     self.gateway = gateway
     self.loop = loop
   }
@@ -74,8 +79,21 @@ final class StatusReporter {
     } else {
       lag = ReplicationLag()
     }
+    details.isWitness = leadership == .witness
+    if case .preferred(let delay) = leadership {
+      details.isPreferredLeader = true
+      seekLeadership(after: delay, loop.replica.state.core)
+    }
     details.lagMilliseconds = lag.current?.milliseconds
     loop.offer(.details(details, remarks: rejection.map { [$0] } ?? []))
+  }
+
+  private func seekLeadership(after delay: TimeSpan, _ core: RaftNode) {
+    let couldLead = core.leader != nil && !core.isLeader && core.isFit
+    healthySeconds = couldLead && core.membership?.isVoter(core.id) == true ? healthySeconds + 1 : 0
+    guard TimeSpan.seconds(healthySeconds) > delay else { return }
+    healthySeconds = 0
+    gateway.services?.requestLeadership(for: core.id)
   }
 
   private func measureLag(lastEntryAge: TimeSpan) {

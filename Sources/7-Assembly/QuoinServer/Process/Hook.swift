@@ -16,10 +16,11 @@ final class Hook {
   /// - Parameter completion: called once, later, unless `kill` comes first.
   @discardableResult
   init(
-    _ words: [String], until deadline: Instant, on loop: any EventLoop,
+    _ words: [String], environment: [String: String?] = [:], until deadline: Instant,
+    on loop: any EventLoop,
     completion: @escaping (Outcome) -> Void
   ) throws(SpawnError) {
-    process = try ChildProcess(Invocation(words), as: .task)
+    process = try ChildProcess(Invocation(words, environment: environment), as: .task)
     (self.deadline, self.loop, self.completion) = (deadline, loop, completion)
     poll(after: .milliseconds(1))
   }

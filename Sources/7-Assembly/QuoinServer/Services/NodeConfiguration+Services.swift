@@ -14,7 +14,8 @@ extension NodeConfiguration {
       electionMost: consensus.electionMost, heartbeat: consensus.heartbeat)
     return ServiceHost.Setting(
       identity: identity, guardSocket: services.guardSocket, networks: services.networks,
-      programs: services.programs, port: UInt16(clamping: client.port),
+      programs: services.programs, claimsDirectory: data + "/claims",
+      port: UInt16(clamping: client.port),
       lifetime: ServiceHost.lifetime(times), loop: loop, log: log)
   }
 }

@@ -21,6 +21,10 @@ final class ServiceHost: ServicePort {
     let networks: [IPNetwork]
     /// Where checks and hooks are; nil: there are none.
     let programs: String?
+    /// Where `HookRunner` records claims.
+    let claimsDirectory: String
+    /// The values of the keys with a prefix, as this node has applied them.
+    var values: (String) -> [String] = { _ in [] }
     let port: UInt16
     let lifetime: UInt8
     let loop: any EventLoop
@@ -30,6 +34,7 @@ final class ServiceHost: ServicePort {
   private let setting: Setting
   private let offer: (ReplicaInput) -> Void
   private var addresses: [IPAddress: HostedAddress] = [:]
+  private var runners: [String: HookRunner] = [:]
   private var heirs = Heirs()
 
   init(_ setting: Setting, offer: @escaping (ReplicaInput) -> Void) {
@@ -37,19 +42,39 @@ final class ServiceHost: ServicePort {
     self.offer = offer
   }
 
-  func follow(_ services: [ServiceAddress]) {
-    let wanted = Set(services.map(\.address))
+  /// Runs the release hooks of what an earlier process held when it died.
+  func releaseLeftovers() {
+    for subject in HookRunner.unreleased(in: setting.claimsDirectory) {
+      runner(for: subject.address).run(.release, subject)
+    }
+  }
+
+  private func runner(for address: String) -> HookRunner {
+    let runner = runners[address] ?? HookRunner(setting)
+    runners[address] = runner
+    return runner
+  }
+
+  func follow(_ entries: [ServiceEntry]) {
+    let wanted = Set(entries.map(\.service.address))
     for (address, hosted) in addresses where !wanted.contains(address) { hosted.retire() }
-    for service in services {
-      if let hosted = addresses[service.address] {
-        hosted.define(service)
+    for entry in entries {
+      let address = entry.service.address
+      if let hosted = addresses[address] {
+        hosted.follow(entry)
         continue
       }
-      let hosted = HostedAddress(service, setting, offer: offer)
-      hosted.ended = { [weak self] in self?.addresses[service.address] = nil }
+      let runner = runner(for: "\(address)")
+      let hosted = HostedAddress(entry, setting, hooks: runner, offer: offer)
+      hosted.ended = { [weak self] in
+        self?.addresses[address] = nil
+        runner.idle.assumeIsolated().whenComplete { _ in
+          if self?.addresses[address] == nil { self?.runners["\(address)"] = nil }
+        }
+      }
       hosted.host.heirs = heirs
-      addresses[service.address] = hosted
-      hosted.start()
+      addresses[address] = hosted
+      hosted.start(entry)
     }
   }
 
@@ -61,10 +86,13 @@ final class ServiceHost: ServicePort {
     for hosted in addresses.values { hosted.host.heirs = heirs }
   }
 
-  /// Hangs up: the guard lets go of everything.
-  func stop() {
-    for hosted in addresses.values { hosted.stop() }
+  /// Releases everything, and completes when units have stopped and release hooks have run.
+  func stop() -> EventLoopFuture<Void> {
+    let stopped = addresses.values.map { $0.stop() }
     addresses = [:]
+    return EventLoopFuture.andAllComplete(stopped, on: setting.loop).assumeIsolated().flatMap {
+      [self] in EventLoopFuture.andAllComplete(runners.values.map(\.idle), on: setting.loop)
+    }.nonisolated()
   }
 
   /// How long the kernel keeps an address without a renewal, in whole seconds: longer than a

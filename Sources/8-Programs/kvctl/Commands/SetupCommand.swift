@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import Certificates
+internal import ClientProtocol
 internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import FoundationEssentials
@@ -44,6 +45,16 @@ struct SetupCommand: AsyncParsableCommand {
       "Virtual IP (VIP) that follows the leader: an unused address in this subnet, or none.",
       valueName: "address"))
   var vip: String?
+  @Flag(help: "With --join: vote, but neither lead nor hold addresses.") var witness = false
+  @Option(
+    help: ArgumentHelp(
+      "Networks for service addresses and backends, or none. Default: this host's subnet.",
+      valueName: "list"))
+  var networks: String?
+  @Option(
+    help: ArgumentHelp("Let the cluster run this systemd unit. Repeatable.", valueName: "name"))
+  var unit: [String] = []
+  @Flag(help: "Enable IP forwarding, which balancers need.") var balancer = false
   @Option(help: ArgumentHelp("Make continuous backups in this directory.", valueName: "dir"))
   var backup: String?
   @Option(
@@ -80,6 +91,14 @@ struct SetupCommand: AsyncParsableCommand {
         "--plain, --restore and --ca are for a new cluster, not for --join."
       ),
       (!learner && !reset || join != nil, "--learner and --reset go with --join."),
+      (
+        !witness || join != nil && !learner && !balancer && unit.isEmpty && vip ?? networks == nil,
+        "--witness goes with --join, and with no option for addresses or units."
+      ),
+      (
+        unit.allSatisfy { ManagedUnit.fullName($0) != nil },
+        "--unit is a name such as haproxy.service."
+      ),
       (at == nil || restore != nil, "--at goes with --restore."),
       (!plain || ca == nil, "--plain and --ca exclude each other."),
     ]
@@ -118,6 +137,7 @@ struct SetupCommand: AsyncParsableCommand {
           through: { try ConnectionOptions.parse(["--endpoints", "\(member)"]).client() }, as: aim)
       }
     try Printer.print(MemberArrival.sentence(joined.node, reached: joined.standing))
+    if joined.voters == 2 { Terminal.complain(StatusScreen.twoVoters) }
     for node in joined.unreachable.map(\.number) {
       Terminal.complain("node \(node) does not respond; if it is gone: kvctl member remove \(node)")
     }
@@ -128,6 +148,9 @@ struct SetupCommand: AsyncParsableCommand {
     (options.configuration, options.data, options.vip, options.backups) = (
       config, data, vip, backup
     )
+    (options.isWitness, options.networks, options.enablesForwarding) = (witness, networks, balancer)
+    options.units = unit.compactMap(ManagedUnit.fullName)
+    if !unit.isEmpty { options.guardProgram = try Executable.find("vipguard") }
     return try await MachineSetup(
       client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),
       options, monitor: TerminalMonitor())

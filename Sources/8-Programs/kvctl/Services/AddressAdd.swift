@@ -1,10 +1,10 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import KeyValueClient
-internal import RaftTypes
 
 struct AddressAdd: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "add", abstract: "Create or update a service address.",
+    commandName: "add", abstract: "Create a service address, or replace its whole definition.",
     discussion: """
       Policies: spread balances addresses across eligible nodes; pool puts at most one of a \
       service's addresses on each node; leader follows the Raft leader; follow assigns the address \
@@ -15,51 +15,77 @@ struct AddressAdd: AsyncParsableCommand {
       hook is a program in the same directory. It runs as NAME claim|release ADDRESS SERVICE after \
       the address is added or removed.
 
+      A new address is probed for conflicts for four seconds before it is assigned.
+
       Examples:
+        kvctl address add 10.0.0.50 --name web --unit haproxy.service
         kvctl address add 10.0.0.50 --name web --check tcp://127.0.0.1:80
         kvctl address add 10.0.0.51 --name db --policy follow \\
           --check http://127.0.0.1:8008/primary
       """)
 
   @Argument(help: "IP address, such as 10.0.0.50.") var address: String
-  @Option(help: "Service name, shared by all addresses of a service.")
-  var name: String?
-  @Option(help: "Placement policy: spread, pool, leader or follow.") var policy: String?
-  @Option(
-    help: ArgumentHelp("IDs of the eligible nodes, in order of preference.", valueName: "id,…"))
-  var nodes: String?
-  @Option(help: "Network interface. Default: the one in the address's subnet.")
-  var interface: String?
-  @Option(help: ArgumentHelp("Health check for the service.", valueName: "url"))
-  var check: String?
-  @Option(help: ArgumentHelp("Health check interval. Default: 1s.", valueName: "time"))
-  var interval: String?
-  @Option(help: ArgumentHelp("Health check timeout. Default: 1s.", valueName: "time"))
-  var checkTimeout: String?
-  @Option(help: "Consecutive successes to become healthy. Default: 2.") var rise: UInt64?
-  @Option(help: "Consecutive failures to become unhealthy. Default: 3.") var fall: UInt64?
-  @Option(
-    help: ArgumentHelp("Program to run after the address is added or removed.", valueName: "name"))
-  var hook: String?
-  @Option(
-    help: ArgumentHelp(
-      "Move back to a preferred node once it has been healthy this long.", valueName: "time"))
-  var failback: String?
-  @Option(
-    help: ArgumentHelp(
-      "Anti-affinity: never share a node with an address of this service.", valueName: "name"))
-  var apart: String?
+  @OptionGroup var options: AddressOptions
+  @Flag(help: "Replace an existing definition without asking.") var yes = false
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let nodes = try NodeList.parse(nodes, option: "--nodes") ?? []
-    var definition = ServiceAddressDefinition(
-      address, name: name, nodes: nodes.map { NodeID($0) }, interface: interface, check: check,
-      rise: rise, fall: fall, hook: hook, apart: apart)
-    definition.policy = policy
-    definition.interval = interval
-    definition.timeout = checkTimeout
-    definition.failback = failback
-    try await connection.client().defineServiceAddress(definition, ifUnknown: .sendAgain)
+    var definition = AddressDefinition()
+    definition.set("address", address)
+    try options.apply(to: &definition)
+    try await definition.add(to: connection.client(), isConfirmed: yes)
+  }
+}
+
+struct AddressSet: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "set", abstract: "Change single options of a service address.",
+    discussion: """
+      All other options stay as they are.
+
+      Examples:
+        kvctl address set 10.0.0.50 --failback 30s
+        kvctl address set 10.0.0.50 --hook-failure move --clear check
+      """)
+
+  @Argument(help: "IP address.") var address: String
+  @OptionGroup var options: AddressOptions
+  @Option(help: ArgumentHelp("Options to remove, such as check,hook.", valueName: "name,…"))
+  var clear: String?
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    let client = try connection.client()
+    let wanted = try AddressDefinition.address(address)
+    guard
+      let old = try await client.serviceAddresses().addresses.first(where: { $0.address == wanted })
+    else {
+      throw CommandFailure(
+        "\(wanted) is not a service address: see kvctl address ls", status: .negative)
+    }
+    var definition = try AddressDefinition(old)
+    for option in clear?.split(separator: ",") ?? [] { try definition.clear(String(option)) }
+    try options.apply(to: &definition)
+    try await definition.storeAndWarn(in: client)
+  }
+}
+
+extension AddressDefinition {
+  /// Stores it, and says what that replaces. On a terminal it asks first.
+  func add(to client: KeyValueClient, isConfirmed: Bool) async throws {
+    let address = try Self.address(self["address"] ?? "")
+    let old = try await client.serviceAddresses().addresses.first { $0.address == address }
+    let lost =
+      old.flatMap { try? AddressDefinition($0) }?.withoutDefaults().replaced(by: self)
+      .filter { !$0.hasPrefix("address ") }.joined(separator: "; ") ?? ""
+    if !lost.isEmpty, !isConfirmed, Terminal.canAsk {
+      try Terminal.ask("\(address) exists. This replaces: \(lost).", toType: "yes")
+    }
+    try await storeAndWarn(in: client)
+    if !lost.isEmpty { Terminal.complain("replaced \(lost); `set` changes single options") }
+  }
+
+  func storeAndWarn(in client: KeyValueClient) async throws {
+    for warning in try await store(in: client) { Terminal.complain("warning: \(warning)") }
   }
 }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -12,7 +13,8 @@ struct AddressCommand: AsyncParsableCommand {
       in its node.yaml. See docs/guides/ADDRESSES.md for common setups.
       """,
     subcommands: [
-      List.self, AddressAdd.self, Remove.self, Move.self, AddressHistoryCommand.self,
+      List.self, AddressAdd.self, AddressSet.self, Remove.self, Move.self,
+      AddressHistoryCommand.self,
     ], defaultSubcommand: List.self)
 
   struct List: AsyncParsableCommand {
@@ -54,7 +56,7 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try AddressCommand.check(address)
+      let address = try AddressDefinition.address(address)
       try await connection.client().removeServiceAddress(address, ifUnknown: .sendAgain)
     }
   }
@@ -75,7 +77,7 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try AddressCommand.check(address)
+      let address = try AddressDefinition.address(address)
       let client = try connection.client()
       try await client.moveServiceAddress(address, to: NodeID(to.number), ifUnknown: .sendAgain)
       let isThere = try await ServiceWait(client, connection.timeout).until { list in
@@ -87,13 +89,6 @@ struct AddressCommand: AsyncParsableCommand {
         throw CommandFailure(
           "\(address) is not on node \(to) yet: `kvctl address ls` says what is in the way")
       }
-    }
-  }
-
-  /// Rejects what is obviously no address as a usage error. The server validates the rest.
-  private static func check(_ address: String) throws(CommandFailure) {
-    guard !address.isEmpty, address.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != 0x2F }) else {
-      throw CommandFailure("'\(address)' is no address", status: .usage)
     }
   }
 }

@@ -91,7 +91,7 @@ struct EndpointsCommand: AsyncParsableCommand {
   }
 
   private func addresses(_ client: KeyValueClient) async throws -> [String] {
-    try await client.serviceAddresses().addresses
-      .filter { $0.name == name && $0.holder != nil }.map(\.address)
+    let list = try await client.serviceAddresses()
+    return list.addresses.filter { $0.name == name && list.isServing($0) }.map(\.address)
   }
 }

@@ -5,6 +5,10 @@ internal import RaftTypes
 struct StatusScreen {
   let status: ClusterStatus
 
+  static let twoVoters =
+    "two voters tolerate no failure: add a third or a witness (kvctl setup --join TOKEN "
+    + "--witness), or before a shutdown run kvctl member demote NODE"
+
   var lines: [String] {
     [verdict, leaderLine, addressLine] + backupLines + learnerLines + levelLines + [""]
       + nodeTable.lines
@@ -53,6 +57,12 @@ struct StatusScreen {
     standing == .stranger ? "no member" : standing.rawValue
   }
 
+  private static func role(of node: NodeStatus) -> String {
+    guard node.standing == .voter else { return word(node.standing) }
+    return node.details?.isWitness == true && node.role == .follower
+      ? "witness" : node.role.rawValue
+  }
+
   private var leaderLine: String {
     let place = "term \(status.term.number), revision \(Figures.grouped(status.revision.number))"
     guard let leader = status.nodes.first(where: { $0.id == status.leader }) else {
@@ -63,7 +73,10 @@ struct StatusScreen {
 
   private var addressLine: String {
     let cluster = "   cluster \(status.cluster)"
-    guard let vip = status.vip else { return "address  none configured" + cluster }
+    guard let vip = status.vip else {
+      let hasWitness = status.nodes.contains { $0.details?.isWitness == true }
+      return "address  none configured" + (hasWitness ? " on this node" : "") + cluster
+    }
     let holder = vip.holder.map { "held by \($0)" } ?? Terminal.styled("held by nobody", .red)
     return "address  \(vip.address) \(holder)" + cluster
   }
@@ -112,7 +125,7 @@ struct StatusScreen {
         continue
       }
       table.add([
-        "\(node.id)", node.standing == .voter ? node.role.rawValue : Self.word(node.standing),
+        "\(node.id)", Self.role(of: node),
         node.clientAddress, "\(node.pid)",
         "\(node.term.number)", Figures.grouped(node.appliedIndex.number),
         Figures.grouped(newest.distance(from: node.appliedIndex)), Figures.grouped(node.keys),
@@ -138,6 +151,7 @@ struct StatusScreen {
         found.append(Terminal.styled(text, .red))
       }
     }
+    if voters.count == 2 { found.append(Terminal.styled(Self.twoVoters, .yellow)) }
     return found.isEmpty ? [] : [""] + found
   }
 }

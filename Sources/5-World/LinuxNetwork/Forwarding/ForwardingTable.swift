@@ -1,0 +1,119 @@
+import Glibc
+package import NetworkTypes
+
+/// The nftables rules of a balancer. In the words of nft(8), for TCP port 80 of 10.0.0.101:
+///
+///     table ip quoin_0a000065 {
+///       chain filter {     # prerouting, after connection tracking
+///         ip daddr 10.0.0.101 tcp dport 80 ct state invalid drop
+///         ip daddr 10.0.0.101 tcp dport != 80 ip saddr BACKEND tcp sport PORT \
+///           ct state != established drop
+///       }
+///       chain dnat { ip daddr 10.0.0.101 tcp dport 80 \
+///         dnat to jhash ip saddr . tcp sport mod 1024 seed SEED map @buckets }
+///       chain snat { ip daddr != 10.0.0.101 ct original ip daddr 10.0.0.101 \
+///         ct original proto-dst 80 snat to 10.0.0.101 }
+///     }
+///
+/// A successor hashes a client's next packet to the same backend, and translates it to the same
+/// source, so the connection goes on. Until then it drops what the backend sends; its own stack
+/// would answer with a reset. Every forwarded packet enters for the address, and so meets the
+/// fence.
+package struct ForwardingTable {
+  private let address: IPAddress
+
+  package init(for address: IPAddress) { self.address = address }
+
+  /// NFPROTO_IPV4 or NFPROTO_IPV6.
+  private var family: UInt8 { address.family == .v4 ? 2 : 10 }
+
+  /// Whether the kernel forwards what arrives on the interface.
+  package func isForwardingEnabled(on interface: String) -> Bool {
+    let scope = address.family == .v4 ? "ipv4/conf/\(interface)" : "ipv6/conf/all"
+    let file = open("/proc/sys/net/\(scope)/forwarding", O_RDONLY | O_CLOEXEC)
+    guard file >= 0 else { return false }
+    defer { close(file) }
+    var digit: UInt8 = 0
+    return read(file, &digit, 1) == 1 && digit != UInt8(ascii: "0")
+  }
+
+  /// Replaces the table in one step; nil removes it. Tracked connections keep their backends.
+  package func install(_ forwarding: Forwarding?, by socket: GateSocket) throws(NetworkFault) {
+    var batch = TableBatch(GateRules.table(of: address), family: family)
+    // Deleting what is not there would fail.
+    batch.addTable()
+    batch.deleteTable()
+    if let forwarding {
+      batch.addTable()
+      addFilter(forwarding, to: &batch)
+      addTranslation(forwarding, to: &batch)
+    }
+    try socket.opened().request(batch.messages, "install the balancer")
+  }
+
+  private func addFilter(_ forwarding: Forwarding, to batch: inout TableBatch) {
+    // NF_CT_STATE_INVALID_BIT and NF_CT_STATE_BIT(IP_CT_ESTABLISHED).
+    let (invalid, established) = (ByteOrder.host(UInt32(1)), ByteOrder.host(UInt32(2)))
+    batch.addChain("filter", type: "filter", hook: 0, priority: -150)
+    batch.addRule(
+      to: "filter", toPort(.equal, forwarding) + [.load(.state), .compare(.equal, invalid), .drop])
+    for target in forwarding.targets {
+      batch.addRule(
+        to: "filter",
+        toPort(.unequal, forwarding) + [
+          source, .compare(.equal, target.address.bytes), .load(.transport, offset: 0, count: 2),
+          .compare(.equal, ByteOrder.network(target.port)), .load(.state),
+          .compare(.unequal, established), .drop,
+        ])
+    }
+  }
+
+  private func addTranslation(_ forwarding: Forwarding, to batch: inout TableBatch) {
+    let length = address.bytes.count
+    batch.addChain("dnat", type: "nat", hook: 0, priority: -100)
+    if !forwarding.buckets.isEmpty {
+      let targets = forwarding.targets.map {
+        $0.address.bytes + ByteOrder.network($0.port) + [0, 0]
+      }
+      // nft(8)'s `ipv4_addr . inet_service` or `ipv6_addr . inet_service`.
+      let type: UInt32 = (address.family == .v4 ? 7 : 8) << 6 | 13
+      batch.addMap("buckets", id: 1, valueType: type, forwarding.buckets.map { targets[Int($0)] })
+      batch.addRule(
+        to: "dnat",
+        toPort(.equal, forwarding) + [
+          source, .load(.transport, offset: 0, count: 2, after: length),
+          .hash(count: length + 4, modulo: Forwarding.bucketCount, seed: forwarding.seed),
+          .map("buckets", id: 1), .translateDestination(family: family, addressLength: length),
+        ])
+    }
+    batch.addChain("snat", type: "nat", hook: 4, priority: 100)
+    // A standby's own connections to the address are not translated, and so still have it.
+    batch.addRule(
+      to: "snat",
+      [
+        destination, .compare(.unequal, address.bytes),
+        .load(address.family == .v4 ? .destinationV4 : .destinationV6),
+        .compare(.equal, address.bytes), .load(.destinationPort),
+        .compare(.equal, ByteOrder.network(forwarding.port)), .load(address.bytes),
+        .translateSource(family: family),
+      ])
+  }
+
+  private var source: Expression {
+    .load(.network, offset: address.family == .v4 ? 12 : 8, count: address.bytes.count)
+  }
+
+  private var destination: Expression {
+    .load(.network, offset: address.family == .v4 ? 16 : 24, count: address.bytes.count)
+  }
+
+  /// Packets of the balancer's protocol for the address, by their destination port.
+  private func toPort(_ comparison: Expression.Comparison, _ rules: Forwarding) -> [Expression] {
+    [
+      destination,
+      .compare(.equal, address.bytes), .load(Expression.Meta.transport),
+      .compare(.equal, [rules.isUDP ? 17 : 6]), .load(.transport, offset: 2, count: 2),
+      .compare(comparison, ByteOrder.network(rules.port)),
+    ]
+  }
+}

@@ -1,0 +1,107 @@
+internal import AdminSupport
+internal import ClusterBootstrap
+internal import Glibc
+internal import GuardProtocol
+internal import NodeConfig
+
+/// The root-owned files that decide what service addresses may do on a host with systemd.
+struct ServiceHosting {
+  /// The units that the cluster may run here.
+  let units: [String]
+  let enablesForwarding: Bool
+  /// The path of vipguard.
+  let program: String
+
+  private static let guardOptions = "/etc/quoin/vipguard.env"
+  private static let systemd = "/etc/systemd/system"
+  private static let notice = "# Written by kvctl setup.\n"
+
+  /// Throws unless every unit is installed.
+  func check() async throws(CommandFailure) {
+    guard ServiceManager.isPresent || units.isEmpty && !enablesForwarding else {
+      throw CommandFailure("--unit and --balancer need systemd", status: .usage)
+    }
+    for unit in units where try await !ServiceManager.isInstalled(unit) {
+      throw CommandFailure("--unit \(unit) is not installed; nothing was changed", status: .usage)
+    }
+  }
+
+  /// Gives the guard the configuration's networks, and allows the units.
+  func apply(_ configuration: ConfigurationFile) async throws(CommandFailure) {
+    let networks = configuration[.addressesNetworks]?.filter { !$0.isWhitespace }
+    let options = Self.notice + (networks.map { "VIPGUARD_OPTIONS=--networks \($0)\n" } ?? "")
+    if (try? Dialing.text(Self.guardOptions)) ?? Self.notice != options {
+      try ClusterCreation.write(options, to: Self.guardOptions)
+      try await ServiceManager.control("try-restart", "quoin-vipguard.service")
+    }
+    if enablesForwarding { try Self.enableForwarding(v6: networks?.contains(":") == true) }
+    for unit in units { try await allow(unit) }
+  }
+
+  private func allow(_ unit: String) async throws(CommandFailure) {
+    let holder = "quoin-hold-" + String(unit.dropLast(8).map { $0 == "@" ? "_" : $0 })
+    let permit = UnitSocket.permit(of: unit)
+    let files = [
+      "\(holder).socket": """
+      [Unit]
+      Description=Quoin: lets the cluster run \(unit)
+
+      [Socket]
+      ListenSequentialPacket=\(UnitSocket.path(of: unit))
+      SocketUser=\(ServiceManager.user)
+      SocketMode=0600
+      Accept=yes
+      MaxConnections=1
+
+      [Install]
+      WantedBy=sockets.target
+      """,
+      "\(holder)@.service": """
+      [Unit]
+      Description=Quoin: runs \(unit) while this host holds its address
+      Before=\(ServiceManager.unit)
+      CollectMode=inactive-or-failed
+
+      [Service]
+      ExecStart=\(program) --hold \(unit)
+      StandardInput=socket
+      StandardOutput=journal
+      WatchdogSec=1s
+      WatchdogSignal=SIGKILL
+      Nice=-20
+      OOMScoreAdjust=-900
+      # For a holder that died or hung.
+      ExecStopPost=-rm -f \(permit)
+      ExecStopPost=-systemctl kill --quiet --signal=KILL \(unit)
+      ExecStopPost=-systemctl stop --no-block \(unit)
+      """,
+      "\(unit).d/50-quoin.conf": "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
+    ]
+    mkdir("\(Self.systemd)/\(unit).d", 0o755)
+    for (name, text) in files {
+      try ClusterCreation.write(Self.notice + text + "\n", to: "\(Self.systemd)/\(name)")
+    }
+    try await ServiceManager.control("daemon-reload")
+    try await ServiceManager.control("enable", "--now", "\(holder).socket")
+  }
+
+  /// Without `be_liberal`, a host that gets an address back drops packets of connections that have
+  /// moved on meanwhile.
+  private static func enableForwarding(v6: Bool) throws(CommandFailure) {
+    let keys =
+      ["net/ipv4/ip_forward", "net/netfilter/nf_conntrack_tcp_be_liberal"]
+      + (v6 ? ["net/ipv6/conf/all/forwarding"] : [])
+    for directory in ["/etc/sysctl.d", "/etc/modules-load.d"] { mkdir(directory, 0o755) }
+    try ClusterCreation.write(notice + "nf_conntrack\n", to: "/etc/modules-load.d/quoin.conf")
+    try ClusterCreation.write(
+      notice + keys.map { "\($0) = 1\n" }.joined(), to: "/etc/sysctl.d/50-quoin.conf")
+    for key in keys {
+      let file = open("/proc/sys/" + key, O_WRONLY | O_CLOEXEC)
+      defer { close(file) }
+      // The module that has be_liberal may be loaded only by the first balancer.
+      guard file >= 0 && write(file, "1", 1) == 1 || key.contains("netfilter") else {
+        throw CommandFailure("cannot set /proc/sys/\(key): \(String(cString: strerror(errno)))")
+      }
+    }
+  }
+}

@@ -1,0 +1,119 @@
+package import AdminSupport
+internal import ClientProtocol
+internal import JSONText
+package import KeyValueClient
+internal import NetworkTypes
+internal import RaftTypes
+
+/// A service address's definition, as the members of its JSON document. The server validates them.
+package struct AddressDefinition: Equatable {
+  private var members: [String: String] = [:]
+
+  /// Members that mean nothing without another, and so are cleared with it.
+  private static let dependents = [
+    "check": ["interval", "timeout", "rise", "fall"],
+    "hook": ["hook_failure", "hook_timeout", "verify_interval"],
+  ]
+
+  package init() {}
+
+  /// Throws if the server is too old to report whole definitions.
+  package init(_ address: ServiceAddressList.Address) throws(CommandFailure) {
+    guard !address.definition.isEmpty else {
+      throw CommandFailure(
+        "the cluster runs an older version: upgrade it, or use kvctl address add")
+    }
+    members = address.definition
+  }
+
+  /// The canonical form of an address, without a prefix length.
+  package static func address(_ text: String) throws(CommandFailure) -> String {
+    guard let address = IPAddress(String(text.prefix { $0 != "/" })) else {
+      throw CommandFailure("'\(text)' is not an IP address", status: .usage)
+    }
+    return "\(address)"
+  }
+
+  /// Nil changes nothing.
+  package mutating func set(_ name: String, _ text: String?) {
+    if let text { members[name] = Self.quoted(text) }
+  }
+
+  /// Nil changes nothing.
+  package mutating func set(_ name: String, _ number: UInt64?) {
+    if let number { members[name] = "\(number)" }
+  }
+
+  /// Nil changes nothing.
+  package mutating func set(_ name: String, _ list: [String]?) {
+    if let list { members[name] = "[" + list.map(Self.quoted).joined(separator: ",") + "]" }
+  }
+
+  /// Nil changes nothing.
+  package mutating func set(_ name: String, _ list: [UInt64]?) {
+    if let list { members[name] = "[" + list.map { "\($0)" }.joined(separator: ",") + "]" }
+  }
+
+  /// Removes a member, by the name of its option.
+  package mutating func clear(_ option: String) throws(CommandFailure) {
+    let name = String(option.map { $0 == "-" ? "_" : $0 })
+    guard name != "address", members.removeValue(forKey: name) != nil else {
+      throw CommandFailure("--clear \(option): the address has no such setting", status: .usage)
+    }
+    for dependent in Self.dependents[name] ?? [] { members[dependent] = nil }
+  }
+
+  /// A member's value without JSON's punctuation; a list's items are separated by commas.
+  package subscript(name: String) -> String? {
+    members[name].map { $0.filter { $0 != "\"" }.trimmingList }
+  }
+
+  /// What `new` drops or changes, as `name value` each.
+  package func replaced(by new: AddressDefinition) -> [String] {
+    members.keys.sorted().filter { members[$0] != new.members[$0] }.map {
+      "\($0) \(self[$0] ?? "")"
+    }
+  }
+
+  /// Without the members that equal the server's defaults.
+  package func withoutDefaults() -> AddressDefinition {
+    let defaults = [
+      "policy": "spread", "interval": "1s", "timeout": "1s", "rise": "2", "fall": "3",
+      "hook_failure": "move", "stop_timeout": "3s", "protocol": "tcp", "backend_check": "tcp",
+    ]
+    var copy = self
+    for (name, value) in defaults where self[name] == value { copy.members[name] = nil }
+    return copy
+  }
+
+  /// Stores it.
+  /// - Returns: warnings about what is not valid yet.
+  package func store(in cluster: KeyValueClient) async throws -> [String] {
+    try await cluster.defineServiceAddress(members: members)
+    let known = try await cluster.members().members.map { "\($0.id.number)" }
+    let named = self["nodes"]?.split(separator: ",").map(String.init) ?? []
+    let strangers = named.filter { !known.contains($0) }.map { "node \($0) is not a member" }
+    // Every node reports several times a second.
+    try await Task.sleep(for: .milliseconds(400))
+    let list = try await cluster.serviceAddresses()
+    let address = try Self.address(self["address"] ?? "")
+    let problems = list.nodes.filter { named.isEmpty || named.contains("\($0.id.number)") }
+      .compactMap { node in
+        node.health.first { $0.address == address && $0.state != .healthy }
+          .map { "node \(node.id.number): \($0.remark)" }
+      }
+    let none =
+      list.nodes.isEmpty ? ["no node has addresses.networks: see kvctl setup --networks"] : []
+    return strangers + problems + none
+  }
+
+  private static func quoted(_ text: String) -> String {
+    var writer = JSONWriter()
+    writer.value(text)
+    return String(decoding: writer.bytes, as: UTF8.self)
+  }
+}
+
+extension String {
+  fileprivate var trimmingList: String { hasPrefix("[") ? String(dropFirst().dropLast()) : self }
+}

@@ -1,0 +1,36 @@
+import Determinism
+import NodeConfig
+
+/// Whether a node should lead. Elections ignore this; it works by leadership transfer.
+enum LeadershipPreference: Hashable, Sendable {
+  case none
+  /// It hands leadership away, and holds no address.
+  case witness
+  /// It asks for leadership once it has been a healthy follower for this long.
+  case preferred(after: TimeSpan)
+
+  init(_ values: ConfigurationValues) throws(ConfigurationFault) {
+    let witness = values[.nodeWitness] ?? "off"
+    guard ["on", "off"].contains(witness) else {
+      throw .unusable(.nodeWitness, witness, "on or off")
+    }
+    guard witness == "off" else {
+      let holding: [ConfigurationKey] = [.nodePreferred, .vipAddress, .addressesNetworks]
+      if let key = holding.first(where: { values[$0] != nil }) {
+        throw .contradiction(.nodeWitness, key, "a witness neither leads nor holds addresses")
+      }
+      self = .witness
+      return
+    }
+    guard let text = values[.nodePreferred] else {
+      self = .none
+      return
+    }
+    let duration = DurationText(text)
+    guard let number = duration.real, let unit = duration.unit,
+      case let milliseconds = number * Double(unit.rawValue),
+      (1000...86_400_000).contains(milliseconds)
+    else { throw .unusable(.nodePreferred, text, "a delay from 1s to 24h") }
+    self = .preferred(after: .milliseconds(UInt64(milliseconds)))
+  }
+}

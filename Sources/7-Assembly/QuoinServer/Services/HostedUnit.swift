@@ -1,0 +1,93 @@
+import ClientProtocol
+import Determinism
+import GuardProtocol
+import NIOCore
+import NetworkTypes
+import NodeRuntime
+import PeerProtocol
+import RaftTypes
+import WriteAheadLog
+
+/// The managed unit of one address: a lease on it, held through the unit's `UnitHolder`.
+final class HostedUnit {
+  var changed: () -> Void = {}
+  /// The unit has stopped or does not start, although its address is held.
+  var failed: (String) -> Void = { _ in }
+
+  private let unit: ManagedUnit
+  private let link: AddressHost
+  private let loop: any EventLoop
+  /// While the unit may be running.
+  private var lease: (term: Term, until: Instant)?
+  private var stopping: (done: EventLoopPromise<Void>, timer: Scheduled<Void>)?
+
+  init(_ unit: ManagedUnit, at address: IPAddress, _ setting: ServiceHost.Setting) {
+    (self.unit, loop) = (unit, setting.loop)
+    link = AddressHost(guardSocket: UnitSocket.path(of: unit.name), on: loop, log: setting.log) {
+      .holdReleased($0.number)
+    }
+    link.leavesWill = false
+    let hello = GuardHello(
+      cluster: setting.identity.cluster, node: setting.identity.node,
+      places: [.init(address: address, interface: "lo")],
+      lifetimeSeconds: min(max(unit.stopSeconds, 2), 60), port: setting.port)
+    link.greeting = { .success(.serve(hello)) }
+    link.onEvent = { [weak self] in self?.handle($0) }
+    link.connect()
+  }
+
+  var obstacle: String? {
+    link.obstacle.map { _ in
+      "\(unit.name) is not allowed on this host (kvctl setup --unit), or another address manages it"
+    }
+  }
+
+  func start(_ term: Term, until: Instant) {
+    guard link.claim(term, until: until) == nil else { return failed("cannot start \(unit.name)") }
+    lease = (term, until)
+  }
+
+  func renew(_ term: Term, until: Instant) {
+    guard stopping == nil, let old = lease, old.term == term else { return }
+    lease = (term, max(old.until, until))
+    link.renew(term, until: until)
+  }
+
+  /// Completes when the stop is confirmed, or the unit's holder has had its time to kill it.
+  func stop() -> EventLoopFuture<Void> {
+    if let stopping { return stopping.done.futureResult }
+    guard let lease else { return loop.makeSucceededVoidFuture() }
+    let done = loop.makePromise(of: Void.self)
+    let wait = lease.until.since(BootClock.now()) + unit.stopTimeout
+    stopping = (done, loop.schedule(after: wait) { [self] in hasStopped() })
+    link.release(lease.term)
+    return done.futureResult
+  }
+
+  /// Stops the unit and gives up its holder.
+  func close() -> EventLoopFuture<Void> {
+    stop().assumeIsolated().map { [link] in link.stop() }.nonisolated()
+  }
+
+  private func hasStopped() {
+    lease = nil
+    guard let (done, timer) = stopping.take() else { return }
+    timer.cancel()
+    done.succeed()
+  }
+
+  private func handle(_ event: AddressHost.Event) {
+    switch event {
+    case .released(let term): if term == lease?.term { hasStopped() }
+    case .lost(let term?, _) where term == lease?.term,
+      .refused(let term, _) where term == lease?.term:
+      hasStopped()
+      failed("\(unit.name) has stopped, or does not start")
+    case .disconnected:
+      if lease != nil, stopping == nil { failed("the holder of \(unit.name) is gone") }
+      changed()
+    case .ready, .changed: changed()
+    case .lost, .refused, .claimed, .detected: break
+    }
+  }
+}

@@ -1,0 +1,63 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+
+/// The options of a service address. Those that are not given are nil.
+struct AddressOptions: ParsableArguments {
+  @Option(help: "Service name, shared by all addresses of a service.")
+  var name: String?
+  @Option(help: "Placement policy: spread, pool, leader or follow.") var policy: String?
+  @Option(
+    help: ArgumentHelp("IDs of the eligible nodes, in order of preference.", valueName: "id,…"))
+  var nodes: String?
+  @Option(help: "Network interface. Default: the one in the address's subnet.")
+  var interface: String?
+  @Option(help: ArgumentHelp("Health check for the service.", valueName: "url"))
+  var check: String?
+  @Option(help: ArgumentHelp("Health check interval. Default: 1s.", valueName: "time"))
+  var interval: String?
+  @Option(help: ArgumentHelp("Health check timeout. Default: 1s.", valueName: "time"))
+  var checkTimeout: String?
+  @Option(help: "Consecutive successes to become healthy. Default: 2.") var rise: UInt64?
+  @Option(help: "Consecutive failures to become unhealthy. Default: 3.") var fall: UInt64?
+  @Option(
+    help: ArgumentHelp("Program to run after the address is added or removed.", valueName: "name"))
+  var hook: String?
+  @Option(
+    help: ArgumentHelp(
+      "Move back to a preferred node once it has been healthy this long.", valueName: "time"))
+  var failback: String?
+  @Option(
+    help: ArgumentHelp(
+      "Anti-affinity: never share a node with an address of this service.", valueName: "name"))
+  var apart: String?
+  @Option(
+    help: ArgumentHelp(
+      "Whether a failed claim hook moves the address. Default for new addresses: move.",
+      valueName: "move|ignore"))
+  var hookFailure: String?
+  @Option(help: ArgumentHelp("Hook timeout. Default: 10s.", valueName: "time"))
+  var hookTimeout: String?
+  @Option(help: ArgumentHelp("Run the hook with verify this often.", valueName: "time"))
+  var verifyInterval: String?
+  @Option(help: ArgumentHelp("systemd unit to run on the holder.", valueName: "name"))
+  var unit: String?
+  @Option(
+    help: ArgumentHelp("Time until a stopping unit is killed. Default: 3s.", valueName: "time"))
+  var stopTimeout: String?
+  @Option(help: ArgumentHelp("Addresses that always move with this one.", valueName: "address,…"))
+  var group: String?
+
+  func apply(to definition: inout AddressDefinition) throws {
+    let texts = [
+      "name": name, "policy": policy, "interface": interface, "check": check, "interval": interval,
+      "timeout": checkTimeout, "hook": hook, "failback": failback, "apart": apart,
+      "hook_failure": hookFailure, "hook_timeout": hookTimeout, "verify_interval": verifyInterval,
+      "unit": unit, "stop_timeout": stopTimeout,
+    ]
+    for (name, text) in texts { definition.set(name, text) }
+    definition.set("rise", rise)
+    definition.set("fall", fall)
+    definition.set("nodes", try NodeList.parse(nodes, option: "--nodes"))
+    definition.set("group", group?.split(separator: ",").map(String.init))
+  }
+}

@@ -1,0 +1,167 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import KeyValueClient
+internal import NetworkTypes
+internal import RaftTypes
+
+struct BalancerCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "balancer",
+    abstract: "Balance TCP or UDP connections over backends, in the kernel.",
+    discussion: """
+      A balancer is a service address whose holder forwards one port. Established connections \
+      survive the holder's death. kvctl address moves and removes it. See \
+      docs/guides/LOAD-BALANCING.md.
+      """,
+    subcommands: [List.self, Add.self, Set.self, Drain.self], defaultSubcommand: List.self)
+
+  /// Where the backends come from, and how they are checked.
+  struct Backends: ParsableArguments {
+    @Option(help: ArgumentHelp("Servers, each IP:PORT or IP:PORT=WEIGHT.", valueName: "list"))
+    var backends: String?
+    @Option(help: ArgumentHelp("Key prefix under which backends register.", valueName: "prefix"))
+    var backendPrefix: String?
+    @Option(
+      help: ArgumentHelp(
+        "Health check: tcp, none, or an HTTP path. Default: tcp, and none for UDP.",
+        valueName: "check"))
+    var backendCheck: String?
+
+    func apply(to definition: inout AddressDefinition) {
+      definition.set("backends", backends?.split(separator: ",").map(String.init))
+      definition.set("backend_prefix", backendPrefix)
+      definition.set("backend_check", backendCheck)
+    }
+  }
+
+  /// Changes every balancer of that name.
+  fileprivate static func change(
+    _ name: String, _ connection: ConnectionOptions,
+    _ edit: (inout AddressDefinition) throws -> Void
+  ) async throws {
+    let client = try connection.client()
+    let found = try await client.serviceAddresses().addresses
+      .filter { [$0.name, $0.address].contains(name) && $0.definition["port"] != nil }
+    guard !found.isEmpty else {
+      throw CommandFailure("there is no balancer \(name): see kvctl balancer ls", status: .negative)
+    }
+    for address in found {
+      var definition = try AddressDefinition(address)
+      try edit(&definition)
+      try await definition.storeAndWarn(in: client)
+    }
+  }
+
+  struct Add: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Create a balancer, or replace its whole definition.",
+      discussion: """
+        Examples:
+          kvctl balancer add web 10.0.0.101:80 --backends 10.0.0.11:80,10.0.0.12:80=2
+          kvctl balancer add dns 10.0.0.102:53 --udp --backend-prefix backends/dns/
+        """)
+
+    @Argument(help: "Service name.") var name: String
+    @Argument(help: ArgumentHelp("Address and port for clients.", valueName: "ip:port"))
+    var endpoint: String
+    @OptionGroup var backends: Backends
+    @Flag(help: "Forward UDP instead of TCP.") var udp = false
+    @Flag(help: "Replace an existing definition without asking.") var yes = false
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+      guard let place = HostPort(endpoint[...]) else {
+        throw CommandFailure(
+          "'\(endpoint)' needs an address and a port, as in 10.0.0.101:80", status: .usage)
+      }
+      var definition = AddressDefinition()
+      definition.set("address", place.host)
+      definition.set("name", name)
+      definition.set("port", UInt64(place.port))
+      definition.set("protocol", udp ? "udp" : "tcp")
+      backends.apply(to: &definition)
+      try await definition.add(to: connection.client(), isConfirmed: yes)
+    }
+  }
+
+  struct Set: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Change a balancer's backends or their check.",
+      discussion: """
+        Examples:
+          kvctl balancer set web --backends 10.0.0.11:8080,10.0.0.13:8080
+        """)
+
+    @Argument(help: "Service name or address.") var name: String
+    @OptionGroup var backends: Backends
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws { try await BalancerCommand.change(name, connection, backends.apply) }
+  }
+
+  struct Drain: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Send no new connections to a backend.",
+      discussion: """
+        Sets its weight to 0; its connections go on. kvctl balancer set gives it a weight again.
+
+        Examples:
+          kvctl balancer drain web 10.0.0.11:8080
+        """)
+
+    @Argument(help: "Service name or address.") var name: String
+    @Argument(help: ArgumentHelp("The backend.", valueName: "ip:port")) var backend: String
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+      try await BalancerCommand.change(name, connection) { definition in
+        let all = (definition["backends"] ?? "").split(separator: ",").compactMap(
+          Balancer.Backend.init)
+        guard let wanted = Balancer.Backend(backend)?.endpoint,
+          all.contains(where: { $0.endpoint == wanted })
+        else {
+          throw CommandFailure(
+            "\(backend) is not among the configured backends of \(name); one that has registered "
+              + "drains by writing IP:PORT=0", status: .negative)
+        }
+        definition.set("backends", all.map { $0.endpoint == wanted ? "\(wanted)=0" : "\($0)" })
+      }
+    }
+  }
+
+  struct List: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "ls", abstract: "List balancers, and their backends as the holder sees them.",
+      discussion: """
+        Examples:
+          kvctl balancer ls
+        """,
+      aliases: ["list"])
+
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+      let list = try await connection.client().serviceAddresses()
+      for address in list.addresses where address.definition["port"] != nil {
+        let definition = try AddressDefinition(address)
+        let health = list.nodes.first { $0.id == address.holder }?.health
+          .first { $0.address == address.address }
+        let lines: [(String, String?)] = [
+          (
+            "listen",
+            "\(address.address) \(definition["protocol"] ?? "")/\(definition["port"] ?? "")"
+          ),
+          ("holder", address.holder.map { "\($0)" } ?? "none; see kvctl address ls"),
+          ("backends", definition["backends"]), ("prefix", definition["backend_prefix"]),
+          ("state", health?.remark),
+        ]
+        try Printer.print(
+          [address.name]
+            + lines.compactMap { label, text in
+              text.map { "  " + label + String(repeating: " ", count: 10 - label.count) + $0 }
+            })
+      }
+    }
+  }
+}
