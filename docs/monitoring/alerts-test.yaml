@@ -88,6 +88,7 @@ tests:
       - {series: 'quoin_certificate_end_timestamp_seconds{job="quoin", instance="n2"}', values: 8640000x80}
       - {series: 'quoin_certificate_end_timestamp_seconds{job="quoin", instance="n3"}', values: 0x80}
       - {series: 'quoin_vip_lacking{job="quoin", instance="n1"}', values: 1x80}
+      - {series: 'quoin_service_addresses_down{job="quoin", instance="n1"}', values: 1x80}
       - {series: 'quoin_learner_lag_seconds{job="quoin", instance="n4"}', values: 0+15x80}
       - {series: 'quoin_learner_lag_seconds{job="quoin", instance="n5"}', values: 0.04x80}
       - {series: 'quoin_vip_conflicts_total{job="quoin", instance="n1"}', values: 0+1x80}
@@ -108,3 +109,4 @@ tests:
           - {labels: '{alertname="QuoinAddressLacking"}', value: 1}
           - {labels: '{alertname="QuoinAddressConflict"}', value: 1}
           - {labels: '{alertname="QuoinLearnerLags"}', value: 1}
+          - {labels: '{alertname="QuoinServiceDown"}', value: 1}

@@ -141,3 +141,11 @@ groups:
         annotations:
           summary: "The learner {{ $labels.instance }} may lack the last {{ $value | humanizeDuration }} of writes."
           action: "Check the link between the sites, and kvctl status on both. A promotion now would lose those writes."
+
+      - alert: QuoinServiceDown
+        expr: quoin_service_addresses_down > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} service addresses have no healthy holder."
+          action: "Run kvctl address ls for each node's reason."

@@ -10,6 +10,7 @@ import time
 
 from nspawn import Failed, Machine, prepare_network, wait_until
 from runbook import PASSWORD, Runbook, expect, rejected
+from service_drill import ServiceDrill
 from site_drill import SiteDrill
 
 _ADDRESSES = {
@@ -211,6 +212,14 @@ class Drills:
         self.wait_for_status("unreachable")
         rejected(self.n4, self.n1.must("kvctl member token --node 3"), "epoch")
 
+    def services(self, haproxy: pathlib.Path) -> None:
+        for machine in (*self.nodes, self.n4, self.laptop):
+            self.replace(machine)
+        for machine in self.nodes[:2]:
+            shutil.copytree(haproxy, machine.root / "root/haproxy")
+            machine.must("dpkg --install haproxy/*.deb")
+        ServiceDrill(self.book, self.nodes, self.n4, self.laptop).run()
+
     def upgrade(self, previous: pathlib.Path) -> None:
         print(f"==> Upgrade from {previous.name}", flush=True)
         self.n4.destroy()
@@ -238,14 +247,17 @@ class Drills:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/runbook-trial")
-    for name in ("--image", "--docs", "--package", "--previous"):
+    for name in ("--image", "--docs", "--package", "--haproxy", "--previous"):
         parser.add_argument(name, type=pathlib.Path, required=name != "--previous")
+    parser.add_argument("--services", action="store_true")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     prepare_network()
     with tempfile.TemporaryDirectory(dir=options.image.parent) as work:
         drills = Drills(options, pathlib.Path(work))
         try:
+            if options.services:
+                return drills.services(options.haproxy)
             drills.mistakes()
             drills.install()
             drills.machines_come_and_go()
@@ -255,6 +267,7 @@ def main() -> None:
             drills.disaster()
             if options.previous:
                 drills.upgrade(options.previous)
+            drills.services(options.haproxy)
             if drills.book.unused:
                 raise Failed(f"sections that were not run: {drills.book.unused}")
         except Failed as error:

@@ -61,14 +61,14 @@ class Machine:
         self._init = 0
         unified = pathlib.Path("/sys/fs/cgroup/unified")
         parent = unified if unified.is_dir() else unified.parent
-        self._cgroup = parent / f"quoin-runbook-{os.getpid()}-{name}"
+        self.cgroup = parent / f"quoin-runbook-{os.getpid()}-{name}"
 
     def boot(self) -> None:
         """Starts it, on a new disk unless it has one."""
         if not self.root.exists():
             self._make_disk()
         self._make_network()
-        self._cgroup.mkdir()
+        self.cgroup.mkdir()
         command = [
             "systemd-nspawn", "--quiet", "--boot", "--register=no", "--keep-unit",
             "--console=passive", "--resolv-conf=off", "--capability=CAP_NET_ADMIN",
@@ -76,11 +76,16 @@ class Machine:
             f"--network-namespace-path=/run/netns/{self.name}",
             f"--bind={self._shared}:/mnt/offsite",
         ]  # fmt: skip
-        enter = f'echo $$ >{self._cgroup}/cgroup.procs && exec "$@" >{self._home}/console 2>&1'
+        enter = f'echo $$ >{self.cgroup}/cgroup.procs && exec "$@" >{self._home}/console 2>&1'
         self._nspawn = subprocess.Popen(
             ["sh", "-c", enter, "sh", *command],
             stdin=subprocess.DEVNULL,
-            env={"PATH": _PATH, "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1"},
+            env={
+                "PATH": _PATH,
+                "SYSTEMD_NSPAWN_UNIFIED_HIERARCHY": "1",
+                # The settings of its own network namespace, as on a real machine.
+                "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network",
+            },
         )
         wait_until(f"{self.name} to boot", self._has_booted, 60)
 
@@ -156,7 +161,7 @@ class Machine:
         self._nspawn.wait()
         self._nspawn = None
         _host("ip", "netns", "delete", self.name)
-        for directory, _, _ in os.walk(self._cgroup, topdown=False):
+        for directory, _, _ in os.walk(self.cgroup, topdown=False):
             os.rmdir(directory)
 
     def destroy(self) -> None:

@@ -6,7 +6,10 @@ from collections.abc import Iterator
 
 from nspawn import Failed, Machine
 
-_PAGES = ("getting-started/INSTALL.md", "guides/OPERATIONS.md", "guides/SECOND-SITE.md")
+_PAGES = (
+    "getting-started/INSTALL.md", "guides/OPERATIONS.md", "guides/SECOND-SITE.md",
+    "guides/KEEPALIVED.md", "guides/LOAD-BALANCING.md",
+)  # fmt: skip
 _COMMAND = re.compile(r"(\w+)[#$] (.+)")
 # Typed at every prompt.
 PASSWORD = "correct-horse"

@@ -1,0 +1,207 @@
+"""The drills of KEEPALIVED.md and LOAD-BALANCING.md, and of the hooks in ADDRESSES.md."""
+
+import contextlib
+import json
+import pathlib
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Iterator, Sequence
+
+from nspawn import Failed, Machine, wait_until
+from runbook import Runbook, expect, rejected
+
+_HOOK = """#!/bin/sh
+echo "$1 $QUOIN_FENCING_TOKEN" >>/var/lib/quoin/hook.log
+[ "$1" = release ] || [ ! -e /var/lib/quoin/broken ]
+"""
+
+
+def _runs_haproxy(machine: Machine) -> bool:
+    with contextlib.suppress(OSError):
+        return any(path.read_text() for path in machine.cgroup.glob("**/haproxy.service/*.procs"))
+    return False
+
+
+class ServiceDrill:
+    def __init__(
+        self, book: Runbook, nodes: Sequence[Machine], server: Machine, client: Machine
+    ) -> None:
+        self._book, self._server, self._client = book, server, client
+        self._hosts, self._witness = nodes[:2], nodes[2]
+
+    def run(self) -> None:
+        expect(self._book.run("Two machines and a witness"), "two voters tolerate no failure")
+        self._wait_for("kvctl status", "witness")
+        self._mistakes()
+        self._hooks()
+        self._managed_unit()
+        self._balancer()
+
+    def _wait_for(self, command: str, text: str) -> None:
+        wait_until(f"'{text}' from {command}", lambda: text in self._witness.run(command).text)
+
+    def _holder(self, address: str) -> Machine:
+        def find() -> list[Machine]:
+            running = [host for host in self._hosts if host.is_on]
+            return [host for host in running if f"{address}/" in host.run("ip address").text]
+
+        wait_until(f"one holder of {address}", lambda: len(find()) == 1)
+        return find()[0]
+
+    def _mistakes(self) -> None:
+        print("==> Mistakes with addresses", flush=True)
+        run = self._witness.must
+        rejected(self._witness, "kvctl address add 10.0.0.2", "address of node 2")
+        expect(run(f"kvctl address add {self._server.address} --nodes n1,n2,n9"), "node 9")
+        options = "--group 10.0.0.82 --check http://127.0.0.1/ --hook absent"
+        expect(run(f"kvctl address add 10.0.0.81/24 {options}"), "absent is missing")
+        rejected(self._witness, "kvctl address add 10.0.0.82", "one service address only")
+        rejected(self._witness, "kvctl address add 10.0.0.84 --unit haproxy", "address only")
+        rejected(self._witness, "kvctl address set 10.0.0.80 --stop-timeout 2s", "be changed")
+        run("kvctl address set 10.0.0.81 --clear hook --failback 5s")
+        self._wait_for("kvctl status", "10.0.0.81 is down on its holder")
+        if self._holder("10.0.0.81") is not self._holder("10.0.0.82"):
+            raise Failed("the group is apart")
+        if run("kvctl endpoints 10.0.0.81"):
+            raise Failed("endpoints lists a service that is down")
+        expect(run("kvctl address add 10.0.0.81 --group 10.0.0.82"), "check", "failback 5s")
+        expect(run("kvctl address ls"), "uses the address")
+        if run(f"kvctl address history {self._server.address}").count("\n") != 1:
+            raise Failed("another host's address was assigned")
+        run(f"kvctl address rm {self._server.address} && kvctl address rm 10.0.0.81")
+        run("kvctl leader move 3")
+        self._wait_for("kvctl status", "witness")
+
+    def _hooks(self) -> None:
+        print("==> Hooks", flush=True)
+        for host in self._hosts:
+            hook = host.root / "etc/quoin/programs/notify"
+            hook.write_text(_HOOK)
+            hook.chmod(0o755)
+        n1, n2 = self._hosts
+        n1.must("touch /var/lib/quoin/broken")
+        self._witness.must("kvctl address add 10.0.0.83 --nodes 1,2 --hook notify")
+
+        def verbs(host: Machine) -> list[str]:
+            return host.run("cat /var/lib/quoin/hook.log 2>/dev/null").text.split()[::2]
+
+        wait_until("a failed claim to move", lambda: verbs(n2) == ["claim"])
+        expect(" ".join(verbs(n1)), "claim release")
+        probe = "curl -sk -o /dev/null -w %{http_code} https://10.0.0.N:7379/readyz/10.0.0.83"
+        expect(self._client.must(f"{probe.replace('N', '1')}; {probe.replace('N', '2')}"), "503200")
+        self._witness.must("kvctl address set 10.0.0.83 --nodes 2 --verify-interval 200ms")
+        wait_until("a verification", lambda: "verify" in verbs(n2))
+        self._witness.must("kvctl address set 10.0.0.83 --clear verify-interval")
+        n2.must("echo claim 0 >/var/lib/quoin/hook.log")
+        n2.must("systemctl kill --signal=KILL quoin-kvnode")
+        wait_until("a release after the crash", lambda: verbs(n2) == ["claim", "release", "claim"])
+        n2.must("systemctl stop quoin-kvnode")
+        expect(verbs(n2)[-1], "release")
+        n2.must("systemctl start quoin-kvnode")
+        self._witness.must("kvctl address rm 10.0.0.83")
+
+    def _managed_unit(self) -> None:
+        print("==> The unit never runs on two hosts", flush=True)
+        overlaps, done = [], threading.Event()
+
+        def observe() -> None:
+            while not done.wait(0.01):
+                # Twice, because the hosts are not read at the same instant.
+                if all(_runs_haproxy(host) for host in [*self._hosts, self._hosts[0]]):
+                    overlaps.append(time.time())
+
+        threading.Thread(target=observe, daemon=True).start()
+        kill = "systemctl kill --signal=KILL"
+        faults = [
+            "systemctl restart quoin-kvnode",
+            f"{kill} quoin-kvnode quoin-vipguard",
+            f"{kill} 'quoin-hold-*.service'",
+            "systemctl kill --signal=STOP haproxy quoin-kvnode quoin-vipguard",
+            "ip link set eth0 down; sleep 6; ip link set eth0 up",
+            "power",
+        ]
+        for fault in faults:
+            self._fail_over(fault)
+        done.set()
+        if overlaps:
+            raise Failed(f"the unit ran on both hosts at {overlaps[0]}")
+
+    def _fail_over(self, fault: str) -> None:
+        self._wait_for("kvctl status", "can lose 1 more")
+        holder, before = self._holder("10.0.0.80"), self._assignments()
+        wait_until("the unit", lambda: _runs_haproxy(holder))
+        began = time.monotonic()
+        if fault == "power":
+            holder.cut_power()
+        else:
+            holder.must(fault)
+        wait_until("a new holder", lambda: self._assignments() not in (before, None))
+        wait_until("the unit to run", lambda: any(map(_runs_haproxy, self._hosts)))
+        print(f"{holder.name}: {fault}: {time.monotonic() - began:.1f} s", flush=True)
+        if not holder.is_on:
+            holder.boot()
+
+    def _assignments(self) -> object:
+        listed = json.loads(self._witness.must("kvctl --timeout 20s address ls -o json"))
+        return next(entry["since_ms"] for entry in listed["addresses"] if entry["name"] == "web")
+
+    @contextlib.contextmanager
+    def _traffic(self, machine: Machine, *words: object) -> Iterator["subprocess.Popen[str]"]:
+        program = pathlib.Path(__file__).with_name("echo_traffic.py")
+        command = ["ip", "netns", "exec", machine.name, sys.executable, program, *words]
+        process = subprocess.Popen(
+            list(map(str, command)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        )
+        try:
+            yield process
+        finally:
+            process.kill()
+            process.wait()
+
+    def _alive(self, client: "subprocess.Popen[str]") -> dict[str, int]:
+        assert client.stdin and client.stdout
+        print(file=client.stdin, flush=True)
+        counts: dict[str, int] = json.loads(client.stdout.readline() or "{}")
+        print(f"    {sum(counts.values())} connections, by backend: {counts}", flush=True)
+        return counts
+
+    def _balancer(self) -> None:
+        sources = [f"10.0.0.{number}" for number in range(50, 60)]
+        for source in sources[1:]:
+            self._client.must(f"ip address add {source}/24 dev eth0")
+        connect = ("connect", "10.0.0.101", 80, 1000)
+        with self._traffic(self._server, "serve", 8081, 8082, 8083):
+            self._book.run("Create a balancer")
+            self._wait_for("kvctl balancer ls", "3 of 3 backends active")
+            for addresses, least in ((sources[:1], 1000), (sources, 950)):
+                self._wait_for("kvctl status", "can lose 1 more")
+                holder = self._holder("10.0.0.101")
+                with self._traffic(self._client, *connect, *addresses) as client:
+                    if sum(self._alive(client).values()) != 1000:
+                        raise Failed("the balancer does not forward")
+                    holder.cut_power()
+                    if sum(self._alive(client).values()) < least:
+                        raise Failed("connections broke with their holder")
+                holder.boot()
+                # Closed connections would keep their ports in use for two minutes.
+                self._wait_for("kvctl status", "can lose 1 more")
+                successor = self._holder("10.0.0.101")
+                successor.cut_power()
+                successor.boot()
+            self._wait_for("kvctl balancer ls", "3 of 3 backends active")
+            self._holder("10.0.0.101")
+            with self._traffic(self._client, *connect, sources[1]) as client:
+                before = self._alive(client)
+                self._book.run("Drain a backend")
+                if self._alive(client) != before:
+                    raise Failed("draining broke connections")
+            self._witness.must("kvctl balancer set shop --backend-prefix backends/")
+            self._witness.must("kvctl balancer set shop --backends 10.0.0.4:8081=0,10.0.0.4:9")
+            self._witness.must("kvctl put backends/a 10.0.0.4:8082 --ttl 60s")
+            self._wait_for("kvctl balancer ls", "1 of 3 backends active")
+            standby = next(host for host in self._hosts if host is not self._holder("10.0.0.101"))
+            with self._traffic(standby, *connect[:3], 50, standby.address) as client:
+                if self._alive(client) != {"8082": 50}:
+                    raise Failed("only the registered backend was to get connections")
