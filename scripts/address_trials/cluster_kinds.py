@@ -207,6 +207,7 @@ def hooks(lab: TrialLab) -> None:
     print("  node 2 is killed")
     with killed(lab, 2):
         ran((1, "claim"))
+    ran((2, "release"))
     lab.settle()
     kvctl(lab, f"address rm {FIRST}")
     ran((1, "release"))

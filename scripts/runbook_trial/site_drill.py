@@ -103,8 +103,10 @@ class SiteDrill:
         print("==> An independent promotion to the same epoch is rejected", flush=True)
         s6.must("systemctl stop quoin-kvnode")
         s6.must("kvctl recover apply /var/lib/quoin/n6 --yes && systemctl start quoin-kvnode")
-        self._wait_for(s6, "leader   n6")
-        names = [json.loads(node.must("kvctl status -o json"))["cluster"] for node in (s4, s6)]
+        # Not through the VIP, where node 4 answers.
+        queries = [(node, f"kvctl status -o json --endpoints {node.address}") for node in (s4, s6)]
+        wait_until("both to lead", lambda: all(n.run(line).status == 0 for n, line in queries))
+        names = [json.loads(node.must(line))["cluster"] for node, line in queries]
         if names[0] != names[1]:
             raise Failed(f"the epochs were to be equal: {names}")
         add = "kvctl member add 6 --peer 10.0.1.6:7380 --client 10.0.1.6:7379"
