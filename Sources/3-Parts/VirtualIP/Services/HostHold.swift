@@ -3,11 +3,6 @@
 /// The hooks alternate, `claim` first. A host that asked for the address and did not get it runs
 /// neither.
 package struct HostHold: Sendable {
-  /// The first argument of a hook.
-  package enum Hook: String, Sendable {
-    case claim, release
-  }
-
   /// The hold that the guard was asked for, and has not let go.
   package private(set) var number: UInt64?
   private var isHeld = false
@@ -18,14 +13,14 @@ package struct HostHold: Sendable {
   package mutating func ask(for number: UInt64) { self.number = number }
 
   /// The guard says that the address answers here.
-  package mutating func claimed(_ number: UInt64) -> Hook? {
+  package mutating func claimed(_ number: UInt64) -> HookSchedule.Verb? {
     guard self.number == number, !isHeld else { return nil }
     isHeld = true
     return .claim
   }
 
   /// The address was let go, lost or refused.
-  package mutating func ended() -> Hook? {
+  package mutating func ended() -> HookSchedule.Verb? {
     defer { self = HostHold() }
     return isHeld ? .release : nil
   }

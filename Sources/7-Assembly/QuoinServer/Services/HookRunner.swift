@@ -6,6 +6,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import NodeRuntime
+import VirtualIP
 
 /// Runs the hook of one address: one run at a time, in order. It outlives the address.
 ///
@@ -21,8 +22,6 @@ final class HookRunner {
     let fencingToken: UInt64
     let timeoutMilliseconds: UInt64
   }
-
-  enum Verb: String { case claim, verify, release }
 
   private let setting: ServiceHost.Setting
   /// Completes when everything that was requested has run.
@@ -42,7 +41,10 @@ final class HookRunner {
   }
 
   /// - Parameter completion: gets why the hook failed, or nil.
-  func run(_ verb: Verb, _ subject: Subject, completion: @escaping (String?) -> Void = { _ in }) {
+  func run(
+    _ verb: HookSchedule.Verb, _ subject: Subject,
+    completion: @escaping (String?) -> Void = { _ in }
+  ) {
     idle = idle.assumeIsolated().flatMap { [self] in
       verb == .claim ? record(subject, isHeld: true) : setting.loop.makeSucceededVoidFuture()
     }.flatMap { [self] in execute(verb, subject) }.flatMap { [self] failure in
@@ -58,7 +60,7 @@ final class HookRunner {
     }.nonisolated()
   }
 
-  private func execute(_ verb: Verb, _ subject: Subject) -> EventLoopFuture<String?> {
+  private func execute(_ verb: HookSchedule.Verb, _ subject: Subject) -> EventLoopFuture<String?> {
     guard let programs = setting.programs else {
       return setting.loop.makeSucceededFuture("cannot run: this host has no addresses.programs")
     }

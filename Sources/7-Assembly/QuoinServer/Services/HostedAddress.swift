@@ -283,9 +283,7 @@ final class HostedAddress {
     if missingHook != nil {
       nextReport = setting.loop.schedule(after: .seconds(1)) { [weak self] in self?.reportHealth() }
     }
-    let hook = (missingHook ?? hooks.failure).map {
-      ServiceHealth(service.options.hookFailureCounts ? .failing : .healthy, $0)
-    }
+    let hook = hooks.schedule.health(obstacle: missingHook)
     let findings = [checker?.verdict.health, hook, pool?.health].compactMap(\.self)
     var health: ServiceHealth? =
       findings.first { $0.state != .healthy } ?? findings.last ?? ServiceHealth(.healthy)

@@ -4,20 +4,18 @@ import Glibc
 import NIOCore
 import NetworkTypes
 import NodeRuntime
+import VirtualIP
 
-/// When the hook of one address runs, and what its failures mean for this node's health.
+/// Runs the hook of one address, as its `HookSchedule` says.
 final class ServiceHooks {
   var changed: () -> Void = {}
-  /// Whether a failed claim is repeated. Hooks from before level 4 expect one run for each hold.
-  private var retries = false
-  /// Why the last claim or verification failed, for as long as that counts.
-  private(set) var failure: String?
+  private(set) var schedule = HookSchedule()
 
   private let runner: HookRunner
   private let setting: ServiceHost.Setting
-  private var held: (subject: HookRunner.Subject, verifyInterval: TimeSpan?)?
-  private var failures: UInt64 = 0
-  private var next: Scheduled<Void>?
+  /// The hook of the current hold. It outlasts a new definition, so that release matches claim.
+  private var held: HookRunner.Subject?
+  private var timer: Scheduled<Void>?
 
   init(_ runner: HookRunner, _ setting: ServiceHost.Setting) {
     self.runner = runner
@@ -36,62 +34,45 @@ final class ServiceHooks {
     let subject = HookRunner.Subject(
       hook: hook, address: "\(service.address)", service: service.name, fencingToken: hold,
       timeoutMilliseconds: timeout.milliseconds)
-    held = (subject, service.options.verifyInterval)
-    run(.claim)
+    held = subject
+    update { schedule, _ in schedule.claimed(hold) }
+    run(.claim, subject)
   }
 
-  /// Runs the release of the hook that claimed, whatever the definition says by now.
   func released() {
-    guard let subject = held.take()?.subject else { return }
+    guard let subject = held.take() else { return }
     runner.run(.release, subject)
-    // Only a claim can show that it works again, so the node must offer itself after a while.
-    after(failure == nil ? nil : backOff(from: .seconds(30))) { $0.note(nil) }
+    update { $0.released(at: $1) }
   }
 
-  /// The definition has changed. Earlier failures say nothing of it; the hook of a current hold
-  /// stays, so that its release matches its claim.
   func define(_ options: ServiceOptions) {
-    failures = 0
-    let isChanged =
-      (retries, held?.verifyInterval) != (options.hookFailureCounts, options.verifyInterval)
-    retries = options.hookFailureCounts
-    guard held != nil else {
-      failure = nil
-      return
-    }
-    held?.verifyInterval = options.verifyInterval
-    if isChanged { scheduleNext() }
+    schedule.define(options, at: BootClock.now())
+    setTimer()
   }
 
-  private func scheduleNext() {
-    let interval = held?.verifyInterval
-    guard failure != nil else { return after(interval) { $0.run(.verify) } }
-    after(retries ? backOff(from: .seconds(5)) : interval) { $0.run(.claim) }
-  }
-
-  private func run(_ verb: HookRunner.Verb) {
-    guard let subject = held?.subject else { return }
-    next?.cancel()
+  private func run(_ verb: HookSchedule.Verb, _ subject: HookRunner.Subject) {
     runner.run(verb, subject) { [weak self] failure in
-      guard let self, held?.subject.fencingToken == subject.fencingToken else { return }
-      failures = failure == nil ? 0 : failures + 1
-      note(failure)
-      scheduleNext()
+      self?.update { $0.finished(subject.fencingToken, failure: failure, at: $1) }
     }
   }
 
-  private func backOff(from first: TimeSpan) -> TimeSpan {
-    first * (1 << min(max(failures, 1) - 1, 5))
+  private func wake() {
+    var verb: HookSchedule.Verb?
+    update { verb = $0.wake(at: $1)?.verb }
+    if let verb, let held { run(verb, held) }
   }
 
-  private func note(_ failure: String?) {
-    guard failure != self.failure else { return }
-    self.failure = failure
-    changed()
+  private func update(_ change: (inout HookSchedule, Instant) -> Void) {
+    let before = schedule.failure
+    change(&schedule, BootClock.now())
+    setTimer()
+    if schedule.failure != before { changed() }
   }
 
-  private func after(_ delay: TimeSpan?, _ body: @escaping (ServiceHooks) -> Void) {
-    next?.cancel()
-    next = delay.map { setting.loop.schedule(after: $0) { [weak self] in self.map(body) } }
+  private func setTimer() {
+    timer.take()?.cancel()
+    guard schedule.nextDeadline != .distantFuture else { return }
+    let delay = schedule.nextDeadline.since(BootClock.now())
+    timer = setting.loop.schedule(after: delay) { [weak self] in self?.wake() }
   }
 }
