@@ -9,9 +9,9 @@ package import NetworkTypes
 ///         ip daddr 10.0.0.101 tcp dport != 80 ip saddr BACKEND tcp sport PORT \
 ///           ct state != established drop
 ///       }
-///       chain dnat { ip daddr 10.0.0.101 tcp dport 80 \
+///       chain to_backend { ip daddr 10.0.0.101 tcp dport 80 \
 ///         dnat to jhash ip saddr . tcp sport mod 1024 seed SEED map @buckets }
-///       chain snat { ip daddr != 10.0.0.101 ct original ip daddr 10.0.0.101 \
+///       chain set_source { ip daddr != 10.0.0.101 ct original ip daddr 10.0.0.101 \
 ///         ct original proto-dst 80 snat to 10.0.0.101 }
 ///     }
 ///
@@ -70,7 +70,7 @@ package struct ForwardingTable {
 
   private func addTranslation(_ forwarding: Forwarding, to batch: inout TableBatch) {
     let length = address.bytes.count
-    batch.addChain("dnat", type: "nat", hook: 0, priority: -100)
+    batch.addChain("to_backend", type: "nat", hook: 0, priority: -100)
     if !forwarding.buckets.isEmpty {
       let targets = forwarding.targets.map {
         $0.address.bytes + ByteOrder.network($0.port) + [0, 0]
@@ -79,17 +79,17 @@ package struct ForwardingTable {
       let type: UInt32 = (address.family == .v4 ? 7 : 8) << 6 | 13
       batch.addMap("buckets", id: 1, valueType: type, forwarding.buckets.map { targets[Int($0)] })
       batch.addRule(
-        to: "dnat",
+        to: "to_backend",
         toPort(.equal, forwarding) + [
           source, .load(.transport, offset: 0, count: 2, after: length),
           .hash(count: length + 4, modulo: Forwarding.bucketCount, seed: forwarding.seed),
           .map("buckets", id: 1), .translateDestination(family: family, addressLength: length),
         ])
     }
-    batch.addChain("snat", type: "nat", hook: 4, priority: 100)
+    batch.addChain("set_source", type: "nat", hook: 4, priority: 100)
     // A standby's own connections to the address are not translated, and so still have it.
     batch.addRule(
-      to: "snat",
+      to: "set_source",
       [
         destination, .compare(.unequal, address.bytes),
         .load(address.family == .v4 ? .destinationV4 : .destinationV6),
