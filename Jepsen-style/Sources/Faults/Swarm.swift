@@ -27,6 +27,8 @@ public import Determinism
 /// | lease reads | on no node, on all, on some of them, where clocks keep the bound they stand on |
 /// | large requests | in one seed of eight: 100 puts, or all of 400 keys, in one command |
 /// | levels | mostly the newest from the start; the first for good, or raised on the way |
+/// | witness | none, or one voter of three or more |
+/// | service addresses | 0, 2 or 6; with or without a group, a managed unit and a failing hook |
 /// | users | none, or some whose rights change all the time |
 /// | clients | 4-16 with retries, timeouts, unknown outcomes, sessions |
 public struct Swarm: Hashable, Sendable {
@@ -109,6 +111,10 @@ public struct Swarm: Hashable, Sendable {
   public var services: Int
   /// Whether users must sign in, and their rights change all the time.
   public var hasUsers: Bool
+  /// Whether the first service address has a group and a managed unit, and the second a hook.
+  public var hasServiceOptions = false
+  /// The place of a voter that holds no address and hands leadership away.
+  public var witness: Int?
 
   public init(_ profile: Profile, nodes: Int, _ dice: inout Dice) {
     self.nodes = nodes
@@ -165,6 +171,15 @@ public struct Swarm: Hashable, Sendable {
     // Their guards die and operators drain nodes: nothing for a calm world.
     services = hasGuards && levels == .newest && profile != .calm ? Int(some) : 0
     hasUsers = levels == .newest && profile != .calm && aside.chance(1, in: 4)
+    drawRoles(profile, &aside)
+  }
+
+  private mutating func drawRoles(_ profile: Profile, _ dice: inout Dice) {
+    hasServiceOptions = services > 0 && dice.chance(1, in: 2)
+    // A witness that is elected first causes a second election: nothing for a calm world.
+    if nodes >= 3, levels == .newest, profile != .calm, dice.chance(1, in: 4) {
+      witness = Int(dice.below(UInt64(nodes)))
+    }
   }
 
   /// What two clocks may differ by for a lease to hold: a part in a hundred.

@@ -95,6 +95,8 @@ final class SeedRun: Sendable {
         \(total.events) events, \(total.turns) turns, \(total.frames) frames, \
         \(total.elections) elections, \(total.addressMoves) moves of the address, \
         \(total.serviceMoves) of service addresses
+        \(total.unitStarts) starts of managed units, \(total.failedHooks) failed hooks, \
+        \(total.witnessTerms) elections won by witnesses
         \(total.snapshots) snapshots, \(total.installs) installed
         \(total.recalledToReplicate) entries read back for followers, \(total.recalledToRepair) \
         for repairs, \(total.recalledToApply) to apply; \(total.vainRecalls) times in vain

@@ -93,10 +93,15 @@ extension World {
   /// (`TimeSpan.stretched`). One that does not may leave two holders, and two leaders never.
   var clocksKeepTheirBound: Bool { nodes.allSatisfy { abs($0.clock.drift) <= 10_000 } }
 
-  /// Whoever leads in the end has the address.
+  func isWitness(_ node: SimulatedNode) -> Bool { node.place == swarm.witness }
+
+  /// Whoever leads in the end has the address. A witness leads only if no other voter is left.
   var isAddressSettled: Bool {
     if gatesStayOpen { return true }
     guard let leader else { return false }
+    if isWitness(leader) {
+      return !nodes.contains { $0 !== leader && $0.isUp && membership?.isVoter($0.id) == true }
+    }
     return segment.holders(at: now) == [leader.place]
       && leader.process?.view.holdsAddress == true
   }

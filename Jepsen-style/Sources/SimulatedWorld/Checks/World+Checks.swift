@@ -25,6 +25,7 @@ extension World {
     if view.isLeader, !old.isLeader || view.term != old.term {
       try oracle.leads(replica.state.core)
     }
+    if view.isLeader, !old.isLeader, isWitness(node(id)) { tally.witnessTerms += 1 }
     if view.holdsAddress, !old.holdsAddress { try checkHolder(&replica) }
     transcript.mix(view.term.number << 32 ^ view.commit.number << 8 ^ id.number)
     transcript.mix(

@@ -99,9 +99,11 @@ extension World {
     var settings = ReplicaSettings(
       id: node.id, incarnation: node.incarnation, cluster: cluster,
       consensus: self.settings.with(leaseReads: offersLeaseReads()), pid: UInt32(node.place),
-      clientAddress: "\(node.id):2", peerAddress: "\(node.id):1", virtualAddress: "10.0.0.1:1")
-    if let terms = node.terms { settings.addressTerms = terms }
-    settings.servesAddresses = swarm.services > 0
+      clientAddress: "\(node.id):2", peerAddress: "\(node.id):1",
+      virtualAddress: isWitness(node) ? nil : "10.0.0.1:1")
+    settings.isWitness = isWitness(node)
+    if let terms = node.terms, !settings.isWitness { settings.addressTerms = terms }
+    settings.servesAddresses = swarm.services > 0 && !settings.isWitness
     settings.limits.markBytesLeast = 1 << 20
     settings.limits.quietBytesLeast = 1 << 10
     settings.limits.lastSnapshotLeast = 1 << 10

@@ -45,6 +45,9 @@ enum Event {
   case serviceHappens(Int, life: Int, IPAddress, ServiceEvent)
   /// A guard tells a peer that its dead node has let go of one.
   case holdReleased(from: Int, to: Int, life: Int, UInt64)
+  /// A claim hook has run for that hold.
+  case hookEnds(Int, life: Int, UInt64)
+  case hookWakes(Int, life: Int)
   /// Somebody changes the table of service addresses, or a service fails.
   case `operator`
 
@@ -105,6 +108,8 @@ enum Event {
     case .serviceTimer: 33
     case .applicationWakes: 34
     case .applicationRequest: 35
+    case .hookEnds: 36
+    case .hookWakes: 37
     }
   }
 
@@ -117,7 +122,7 @@ enum Event {
       .memoryReturns(let place, _), .request(_, _, let place, _), .watcherAsks(let place, _),
       .lastWill(_, let place, _, _), .serviceHappens(let place, _, _, _),
       .holdReleased(_, let place, _, _), .hangUp(let place, _), .serviceTimer(let place, _, _),
-      .applicationRequest(_, _, let place, _):
+      .applicationRequest(_, _, let place, _), .hookEnds(let place, _, _), .hookWakes(let place, _):
       place
     case .linkBreaks, .dial, .unclog, .start, .freeze, .resume, .spaceReturns, .honesty, .fault,
       .upgrade, .watcherMoves, .watcherHears, .clientWakes, .reply, .silence, .addressOpens,

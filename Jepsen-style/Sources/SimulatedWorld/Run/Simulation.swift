@@ -81,6 +81,7 @@ public struct Simulation: Hashable, Sendable {
     tally.elections = world.oracle.elections
     tally.addressMoves = world.segment.changes
     tally.serviceMoves = world.serviceSegment.moves
+    tally.unitStarts = world.units.moves
     tally.simulated = world.now.nanoseconds
     tally.faults += world.network.counts
     for node in world.nodes { tally.faults += node.disk.counts }

@@ -26,6 +26,10 @@ public struct Tally: Hashable, Sendable, Codable {
   public var addressMoves = 0
   /// Those of service addresses.
   public var serviceMoves = 0
+  public var unitStarts = 0
+  public var failedHooks = 0
+  /// Elections that a witness won.
+  public var witnessTerms = 0
   /// Looks at the segment that found more than one holder; only where that is tolerated.
   public var rivalHolders = 0
   /// Quorums that needed the dead back, because a torn record that looks rotten stood in the way.
@@ -74,6 +78,9 @@ public struct Tally: Hashable, Sendable, Codable {
     a.faultsInjected += b.faultsInjected
     a.addressMoves += b.addressMoves
     a.serviceMoves += b.serviceMoves
+    a.unitStarts += b.unitStarts
+    a.failedHooks += b.failedHooks
+    a.witnessTerms += b.witnessTerms
     a.rivalHolders += b.rivalHolders
     a.reinforced += b.reinforced
     a.blocked += b.blocked

@@ -22,6 +22,8 @@ final class World {
   var network: SimulatedNetwork
   var segment: AddressSegment
   var serviceSegment: ServiceSegment
+  /// Where the managed unit of each service address runs.
+  var units: ServiceSegment
   /// The hosts' guards of service addresses, by place.
   var guards: [SimulatedGuard]
   var gatesStayOpen = false
@@ -77,6 +79,7 @@ final class World {
     leases = LeasePromises(driftMost: swarm.driftMost)
     segment = AddressSegment(places: swarm.nodes + swarm.spares)
     serviceSegment = ServiceSegment(places: swarm.nodes + swarm.spares)
+    units = serviceSegment
     guards = Array(repeating: SimulatedGuard(), count: swarm.nodes + swarm.spares)
     let all = (1...UInt64(swarm.nodes + swarm.spares)).map { NodeID($0) }
     let ids = Array(all.prefix(swarm.nodes))
@@ -234,6 +237,10 @@ final class World {
     case .holdReleased(let from, let place, let life, let hold):
       guard nodes[place].life == life else { return }
       offer(.frame(.holdReleased(hold), from: nodes[from].id), to: nodes[place])
+    case .hookEnds(let place, let life, let hold):
+      if nodes[place].life == life { hookEnds(hold, on: nodes[place]) }
+    case .hookWakes(let place, let life):
+      if nodes[place].life == life { hookWakes(on: nodes[place]) }
     case .operator: operate()
     case .clientWakes(let index): try clientWakes(index)
     case .request(let client, let attempt, let place, let call):

@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Determinism
 internal import NetworkTypes
 internal import VirtualIP
@@ -38,6 +39,11 @@ struct ServiceSegment {
     _ = answers[place].update(address) { $0 = Answer(hold: hold, until: max($0.until, until)) }
   }
 
+  /// What `place` answers for ends by then at the latest.
+  mutating func endAll(_ place: Int, by end: Instant) {
+    answers[place].updateAll { $1.until = min($1.until, end) }
+  }
+
   mutating func orphanAll(_ place: Int) { answers[place].updateAll { $1.isOrphan = true } }
 
   func isOrphan(_ address: IPAddress, at now: Instant) -> Bool {
@@ -58,4 +64,10 @@ struct SimulatedGuard {
   var holds = SortedMap<IPAddress, HostHold>()
   /// Addresses whose last hook on this host was that of a claim.
   var hooked: [IPAddress] = []
+  /// The table as this host knows it.
+  var definitions = SortedMap<IPAddress, ServiceAddress>()
+  /// The addresses that each hold has put on this host.
+  var claimed = SortedMap<IPAddress, [IPAddress]>()
+  var isUnitStopping = false
+  var hook = SimulatedHook()
 }

@@ -14,17 +14,26 @@ internal import VirtualIP
 extension World {
   /// A host hears which addresses there are, and looks how its services do.
   func follow(_ services: [ServiceAddress], by node: SimulatedNode) {
-    for service in services { tellHealth(of: service.address, at: node) }
+    guards[node.place].definitions = SortedMap()
+    for service in services {
+      guards[node.place].definitions[service.address] = service
+      tellHealth(of: service.address, at: node)
+    }
   }
 
   func tellHealth(of address: IPAddress, at node: SimulatedNode) {
     let isIll = guards[node.place].ill.contains(address)
-    hostSays(node, address, .health(ServiceHealth(isIll ? .failing : .healthy)))
+    let hook = address == hookedService?.address ? guards[node.place].hook.schedule.health() : nil
+    let health = isIll ? ServiceHealth(.failing) : hook ?? ServiceHealth(.healthy)
+    hostSays(node, address, .health(health))
   }
 
-  private func hostSays(_ node: SimulatedNode, _ address: IPAddress, _ event: ServiceEvent) {
+  private func hostSays(
+    _ node: SimulatedNode, _ address: IPAddress, _ event: ServiceEvent,
+    after delay: TimeSpan = .zero
+  ) {
     schedule(
-      .serviceHappens(node.place, life: node.life, address, event), in: .microseconds(100))
+      .serviceHappens(node.place, life: node.life, address, event), in: delay + .microseconds(100))
   }
 
   /// Now and then a guard is frozen between its look at the clock and the act.
@@ -51,25 +60,37 @@ extension World {
         try check(own.ended(), of: address, at: node)
         return hostSays(node, address, .refused(hold))
       }
-      serviceSegment.open(address, node.place, hold, until: end(of: until, on: node))
-      note("\(node.id)", "answers for \(address) as \(hold)")
-      try checkServiceHolders(of: address)
+      let group = guards[node.place].definitions[address]?.addresses ?? [address]
+      guards[node.place].claimed[address] = group
+      for member in group {
+        serviceSegment.open(member, node.place, hold, until: end(of: until, on: node))
+        try checkServiceHolders(of: member)
+      }
+      note("\(node.id)", "answers for \(group) as \(hold)")
+      try startUnit(of: address, hold, until: until, on: node)
       try check(own.claimed(hold), of: address, at: node)
+      runClaimHook(of: address, hold, on: node)
       hostSays(node, address, .claimed(hold))
     case .renew(let hold, let until):
       guard node.clock.local(now) < until else { return }
-      serviceSegment.renew(address, node.place, hold, until: end(of: until, on: node))
-      try checkServiceHolders(of: address)
+      for member in guards[node.place].claimed[address] ?? [] {
+        serviceSegment.renew(member, node.place, hold, until: end(of: until, on: node))
+        try checkServiceHolders(of: member)
+      }
+      try renewUnit(of: address, hold, until: until, on: node)
     case .release(let hold):
-      serviceSegment.shut(address, node.place)
+      for member in guards[node.place].claimed[address] ?? [] {
+        serviceSegment.shut(member, node.place)
+      }
       try check(own.ended(), of: address, at: node)
-      hostSays(node, address, .released(hold))
+      runReleaseHook(of: address, on: node)
+      hostSays(node, address, .released(hold), after: stopUnit(of: address, on: node))
     }
   }
 
   /// Hooks alternate on each host, and begin with that of a claim.
   private func check(
-    _ hook: HostHold.Hook?, of address: IPAddress, at node: SimulatedNode
+    _ hook: HookSchedule.Verb?, of address: IPAddress, at node: SimulatedNode
   ) throws(Violation) {
     guard let hook else { return }
     guard guards[node.place].hooked.contains(address) == (hook == .release) else {
@@ -91,9 +112,17 @@ extension World {
   /// too; then the kernel ends what is left in its time.
   func servicesOrphaned(at node: SimulatedNode, by death: Death) {
     guards[node.place].life += 1
+    guards[node.place].hook.restart()
+    unitOrphaned(at: node, by: death)
     let isGuardLost = death == .process && network.dice.chance(1, in: 4)
     guard !isGuardLost else { return }
-    let holds = serviceSegment.holds(of: node.place, at: now)
+    // The guard cannot vouch for a unit, so it leaves no last will for that hold.
+    let withUnit = managedService.flatMap { guards[node.place].holds[$0.address]?.number }
+    var holds: [UInt64] = []
+    for hold in serviceSegment.holds(of: node.place, at: now)
+    where hold != withUnit && !holds.contains(hold) {
+      holds.append(hold)
+    }
     serviceSegment.shutAll(node.place)
     guard death == .process else { return }
     for peer in nodes where peer !== node && network.dice.chance(9, in: 10) {
@@ -119,7 +148,10 @@ extension World {
     tally.faults.add(.guardLoss)
     serviceSegment.orphanAll(node.place)
     guards[node.place].life += 1
-    for address in services.map(\.address) { hostSays(node, address, .guardGone) }
+    for address in services.map(\.address) {
+      runReleaseHook(of: address, on: node)
+      hostSays(node, address, .guardGone, after: stopUnit(of: address, on: node))
+    }
   }
 
   // MARK: Operators
@@ -132,10 +164,25 @@ extension World {
     ]
     return kinds.prefix(swarm.services).enumerated().compactMap { number, kind in
       IPAddress(bytes: [10, 77, 0, 101 + UInt8(number)]).map {
-        ServiceAddress($0, name: kind.0, policy: kind.1)
+        var service = ServiceAddress($0, name: kind.0, policy: kind.1)
+        if swarm.hasServiceOptions { Self.addOptions(to: &service, number) }
+        return service
       }
     }
   }
+
+  private static func addOptions(to service: inout ServiceAddress, _ number: Int) {
+    if number == 0 {
+      service.options.group = [111, 112].compactMap { IPAddress(bytes: [10, 77, 0, $0]) }
+      service.options.unit = ManagedUnit("web.service", stopSeconds: 1)
+    } else if number == 1 {
+      service.hook = "hook"
+      service.options.hookFailureCounts = true
+    }
+  }
+
+  var managedService: ServiceAddress? { swarm.hasServiceOptions ? services.first : nil }
+  var hookedService: ServiceAddress? { swarm.hasServiceOptions ? services[1] : nil }
 
   /// Somebody defines what is missing; later services fail and recover, and addresses are moved.
   func operate() {
@@ -148,12 +195,21 @@ extension World {
       return
     }
     let (node, address) = (nodes.pick(&clientDice), services.pick(&clientDice).address)
-    switch clientDice.below(8) {
+    switch clientDice.below(swarm.hasServiceOptions ? 12 : 8) {
     case 0...3: turnHealth(of: address, at: node)
     case 4...5: change(.move(address, to: node.id))
     case 6: change(.drain(node.id, !table.drained.contains(node.id)))
-    case _: loseGuard(of: node)
+    case 7: loseGuard(of: node)
+    case 8...9: guards[node.place].hook.isBroken.toggle()
+    case _: splitGroup()
     }
+  }
+
+  /// Tries to give an address of the group a hold of its own, which the table must reject.
+  private func splitGroup() {
+    guard var service = managedService, let member = service.options.group.popLast() else { return }
+    if clientDice.chance(1, in: 2) { change(.define(service)) }
+    change(.define(ServiceAddress(member, name: "split", policy: .spread)))
   }
 
   private func change(_ operation: ServiceOperation) {
@@ -176,6 +232,7 @@ extension World {
   /// Every service is well on every host, and the leader hears of it.
   func healServices() throws(Violation) {
     guard swarm.services > 0 else { return }
+    repairHooks()
     for node in nodes {
       guards[node.place].ill = []
       for service in services where node.isUp { tellHealth(of: service.address, at: node) }
@@ -194,22 +251,30 @@ extension World {
     guard leader?.process?.replica.state.core.log.last.index == leader?.process?.view.applied else {
       return false
     }
-    let isCrowded = nodes.count { canServe($0.id) } < 2
+    let servers = nodes.count { canServe($0.id) }
+    guard areHooksSettled else { return false }
     return services.allSatisfy { service in
       guard let entry = table.entries[service.address] else { return false }
-      guard let hold = entry.hold else { return service.policy == .pool && isCrowded }
+      // Nobody is left to take it over from its last holder, or to end that hold.
+      guard servers > 0 else { return true }
+      guard let hold = entry.hold else { return service.policy == .pool && servers < 2 }
       let holders = serviceSegment.holders(of: service.address, at: now).map { nodes[$0].id }
+      let isTogether = service.addresses.allSatisfy {
+        serviceSegment.holders(of: $0, at: now).map { nodes[$0].id } == holders
+      }
       // What an operator asked for happens once the node can take it.
       let isAwaited = entry.wish.map { canServe($0) && !isPooled(service, at: $0, table) } ?? false
       guard !isAwaited, !serviceSegment.isOrphan(service.address, at: now) else { return false }
-      let isThere = service.policy != .leader || hold.node == leader?.id
+      let isThere =
+        service.policy != .leader || hold.node == leader?.id || leader.map(isWitness) == true
       // A node that was dismissed keeps what it holds until its time is up.
       return isThere && !hold.isRecalled && canServe(hold.node) && holders == [hold.node]
+        && isTogether
     }
   }
 
-  private func canServe(_ id: NodeID) -> Bool {
-    node(id).isUp && membership?.members[id] != nil
+  func canServe(_ id: NodeID) -> Bool {
+    node(id).isUp && !isWitness(node(id)) && membership?.members[id] != nil
   }
 
   /// Whether a node has another address of the same pool, and so cannot take this one.
