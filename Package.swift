@@ -353,7 +353,7 @@ let package = Package(
       uses: vocabulary + [
         "ClientProtocol", "EntryFormat", "JSONText", "WriteAheadLog", "PosixStorage",
         "Certificates", "KeyValueClient", "Faults", "Histories", "Properties",
-      ], outside: nio + tls),
+      ], outside: http + tls),
     harness("Mutants", uses: []),
     .executableTarget(
       name: "MutantHost", dependencies: ["Faults", "SimulatedWorld", "SmallWorlds"],

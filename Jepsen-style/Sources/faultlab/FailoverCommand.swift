@@ -1,5 +1,4 @@
 internal import ArgumentParser
-import Glibc
 internal import LiveCluster
 
 /// `faultlab failover`: faults at the holder of the virtual address, on a lab's segment.
@@ -57,14 +56,14 @@ struct FailoverCommand: AsyncParsableCommand {
   func run() async throws {
     do {
       let verdict = try await play()
-      for line in verdict.table(profile) { Self.tell(line) }
+      for line in verdict.table(profile) { tell(line) }
       let slow = verdict.slow(profile).map(\.rawValue).joined(separator: ", ")
-      if !slow.isEmpty { Self.tell("longer than promised: \(slow)") }
+      if !slow.isEmpty { tell("longer than promised: \(slow)") }
       guard verdict.isSafe, !strict || slow.isEmpty else { throw ExitCode(1) }
     } catch let code as ExitCode {
       throw code
     } catch {
-      Self.tell("harness failure: \(error)")
+      tell("harness failure: \(error)")
       throw ExitCode(2)
     }
   }
@@ -78,14 +77,8 @@ struct FailoverCommand: AsyncParsableCommand {
     try lab.becomeClient()
     let run = try FailoverRun(
       lab, report: folder, seed: seed ?? .random(in: 1...999_999), clients: clients,
-      tell: { Self.tell($0) })
+      tell: tell)
     for kind in try kinds() { try await run.run(kind, rounds: rounds ?? kind.soakRounds) }
     return try await run.end()
-  }
-
-  // At once, also into a pipe: a soak takes long.
-  private static func tell(_ line: String) {
-    print(line)
-    fflush(nil)
   }
 }

@@ -61,6 +61,21 @@ struct FailoverTests {
   }
 
   @Test(
+    "service addresses never have two holders, whatever fails",
+    .enabled(if: Lab.isPossible, "needs root, ip, nft and setpriv, and no other lab here"),
+    arguments: ["faults --rounds 1 --seed 1", "kinds --kind group --kind hooks"])
+  func serviceAddresses(trial: String) async throws {
+    try await inFolder { folder, faultlab in
+      let words = trial.split(separator: " ").map(String.init)
+      let process = try ChildProcess(
+        [faultlab, "addresses"] + words + ["--profile", "lan", "--data", folder + "/lab"],
+        log: folder + "/log")
+      let ending = await process.ended(within: .seconds(240))
+      #expect(ending == .exit(0), "\(TextFile.read(folder + "/log"))")
+    }
+  }
+
+  @Test(
     "a lab takes service addresses at once, and leaves nothing even if a namespace lost its name",
     .enabled(if: Lab.isPossible, "needs root, ip, nft and setpriv, and no other lab here"))
   func down() async throws {

@@ -40,7 +40,7 @@ struct LabFault {
       return text.contains("NO-CARRIER") ? "no carrier" : nil
     case .partition, .oneWay:
       let text = try Command.run(
-        LabSegment.enter(LabPlan.segment) + ["nft", "list", "counters", "table", "netdev", "lab"])
+        LabSegment.enter(LabPlan.segment) + ["nft", "list", "counters", "table", "netdev", table])
       let packets = PacketRules.packets(text).values.reduce(0, +)
       return packets > 0 ? "\(packets) packets dropped" : nil
     case .transfer: return "asked for"
@@ -55,10 +55,13 @@ struct LabFault {
     case .linkDown: try setLink("up")
     case .partition, .oneWay:
       _ = try Command.run(
-        LabSegment.enter(LabPlan.segment) + ["nft", "delete", "table", "netdev", "lab"])
+        LabSegment.enter(LabPlan.segment) + ["nft", "delete", "table", "netdev", table])
     case .transfer: break
     }
   }
+
+  /// One for each host, because several may be cut off at once.
+  private var table: String { "cut\(host)" }
 
   private var processes: [LabProcess] {
     [lab.guardian(host), lab.node(host)].filter { lab.plan.hasAddress || $0.name == "kvnode" }
@@ -84,7 +87,7 @@ struct LabFault {
       """
     }
     let script = """
-      table netdev lab {
+      table netdev \(table) {
         counter from {
         }
         counter to {

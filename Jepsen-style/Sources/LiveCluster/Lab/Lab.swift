@@ -42,6 +42,7 @@ package struct Lab: Sendable {
     return nil
   }
 
+  var hookFolder: String { folder + "/programs" }
   var kvctl: String { programs.path("kvctl") }
 
   /// Whether there is no obstacle and no lab whose nodes run.
@@ -62,7 +63,7 @@ package struct Lab: Sendable {
       }
       try Self.down(in: folder)
       try Folder.make(folder)
-      try Folder.make(folder + "/programs")
+      try Folder.make(hookFolder)
       try ClusterFormat.write(plan.hosts.map(place), level: .newest)
       try LabSegment.build(plan)
       // Last: a lab without its plan is a torso, which the next command takes away.
@@ -80,6 +81,16 @@ package struct Lab: Sendable {
 
   /// Goes on in the network of the lab's client; may start this program anew.
   package func becomeClient() throws(LiveFailure) { try LabSegment.becomeClient() }
+
+  /// Replaces whatever is in the folder by a new lab, and goes on as its client once it serves.
+  package func enterNew() async throws {
+    // The program comes here a second time, after `becomeClient`.
+    guard !LabSegment.isClient else { return }
+    unlink(folder + "/plan")
+    try up()
+    try await LabAttendance(self).serves()
+    try becomeClient()
+  }
 
   /// Starts guard and node of a host, each unless it runs.
   package func start(_ host: Int) throws(LiveFailure) {
@@ -142,7 +153,7 @@ package struct Lab: Sendable {
           guard: "\(socket(host))"
         addresses:
           networks: "\(LabPlan.network)"
-          programs: "\(folder)/programs"
+          programs: "\(hookFolder)"
 
         """ : "")
   }

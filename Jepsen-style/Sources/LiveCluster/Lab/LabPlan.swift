@@ -30,6 +30,8 @@ package struct LabPlan: Equatable, Sendable {
   package static let profiles = ["lan", "lan-fast"]
   /// Where clients ask from.
   package static let client = "quoin-cl"
+  static let clientAddress = "10.77.0.200"
+  static let clientHardware = "02:00:0a:4d:00:c8"
   /// Where the segment is watched from: a host of its own, that neither serves nor asks.
   package static let observer = "quoin-ob"
   /// Where the bridges are, and the far ends of all cables.
@@ -63,6 +65,9 @@ package struct LabPlan: Equatable, Sendable {
   package static func node(_ host: Int) -> Endpoint {
     Endpoint(host: publicAddress(host), port: clientPort)
   }
+
+  /// How long a node may hold a service address without renewal, as the manual states it.
+  var sublease: Duration { .milliseconds(profile == "lan-fast" ? 480 : 1800) }
 
   var namespaces: [String] {
     [Self.segment, Self.client, Self.observer] + hosts.map(Self.host)

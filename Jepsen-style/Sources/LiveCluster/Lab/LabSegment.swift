@@ -30,8 +30,8 @@ enum LabSegment {
   private static func cables(_ plan: LabPlan) -> [Cable] {
     let others = [
       Cable(
-        host: LabPlan.client, interface: "eth0", hardware: "02:00:0a:4d:00:c8",
-        address: "10.77.0.200/24", bridge: LabPlan.publicBridge, port: "pub-cl"),
+        host: LabPlan.client, interface: "eth0", hardware: LabPlan.clientHardware,
+        address: LabPlan.clientAddress + "/24", bridge: LabPlan.publicBridge, port: "pub-cl"),
       Cable(
         host: LabPlan.observer, interface: "eth0", hardware: "02:00:0a:4d:00:fa",
         address: "10.77.0.250/24", bridge: LabPlan.publicBridge, port: "pub-ob"),
@@ -97,18 +97,26 @@ enum LabSegment {
     }
   }
 
+  /// The other processes there. A trial takes its lab down from the client's network.
   static func pids(in name: String) throws(LiveFailure) -> [pid_t] {
     try Command.run(["ip", "netns", "pids", name]).split(separator: "\n").compactMap { pid_t($0) }
+      .filter { $0 != getpid() && kill($0, 0) == 0 }
+  }
+
+  /// Whether this process is in the client's network.
+  static var isClient: Bool {
+    let attributes = try? FileManager.default.attributesOfItem(
+      atPath: "/run/netns/\(LabPlan.client)")
+    let own = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/net")
+    return attributes?[.systemFileNumber].map { own == "net:[\($0)]" } ?? false
   }
 
   /// Starts this program again in the client's network, in this process, with the same arguments;
   /// returns only when it is there already.
   static func becomeClient() throws(LiveFailure) {
     let path = "/run/netns/\(LabPlan.client)"
-    guard let inode = (try? FileManager.default.attributesOfItem(atPath: path))?[.systemFileNumber]
-    else { throw LiveFailure("there is no \(path)") }
-    let own = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/net")
-    guard own != "net:[\(inode)]" else { return }
+    guard !isClient else { return }
+    guard access(path, F_OK) == 0 else { throw LiveFailure("there is no \(path)") }
     guard let program = Programs.ownPath else { throw LiveFailure("/proc is not mounted") }
     let words = ["nsenter", "--net=\(path)", "--", program] + CommandLine.arguments.dropFirst()
     var argv: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) }
