@@ -24,7 +24,8 @@ package struct HookSchedule: Sendable {
   /// - Parameter obstacle: why the hook cannot run at all on this host.
   /// - Returns: nil if nothing is wrong with the hook.
   package func health(obstacle: String? = nil) -> ServiceHealth? {
-    (obstacle ?? failure).map { ServiceHealth(options.hookFailureCounts ? .failing : .healthy, $0) }
+    guard let reason = obstacle ?? failure else { return nil }
+    return ServiceHealth(options.hookFailureCounts ? .failing : .healthy, reason)
   }
 
   /// The definition has changed. Earlier failures say nothing about the new one.
