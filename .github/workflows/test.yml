@@ -27,5 +27,5 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/quoin
-          key: build-${{ hashFiles('Package.swift', 'scripts/build.sh') }}
+          key: build-${{ hashFiles('Package.swift', 'scripts/lib/build.sh') }}
       - run: bash .ci/run

@@ -2,7 +2,7 @@
 import PackageDescription
 
 // Benchmarks are a package of their own, so that nobody who builds or tests Quoin builds them:
-// scripts/benchmarks runs them, built with the flags that Quoin is built with.
+// scripts/bench/components runs them, built with the flags that Quoin is built with.
 let package = Package(
   name: "benchmarks",
   dependencies: [.package(name: "quoin", path: "../..")],

@@ -51,7 +51,7 @@ struct DocumentTests {
   @Test("every page and decision that a source, script or document cites exists")
   func citations() throws {
     let house = SourceTree.house
-    let scripts = try FileManager.default.contentsOfDirectory(atPath: "\(house.root)/scripts")
+    let scripts = try FileManager.default.subpathsOfDirectory(atPath: "\(house.root)/scripts")
     var texts = house.files.map { ($0.path, $0.comments.joined(separator: "\n")) }
     for path in Self.documents + ["Package.swift"] + scripts.map({ "scripts/\($0)" }) {
       texts.append((path, house.text(of: path)))

@@ -6,7 +6,7 @@ struct DemonstrationCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "demonstration",
     abstract: "Shows a counter going on while the address' holder is killed, frozen, unplugged.",
-    discussion: "Exit status 1 when Quoin broke a promise. scripts/demo-failover runs it.")
+    discussion: "Exit status 1 when Quoin broke a promise. scripts/demos/failover runs it.")
 
   @Option(help: "lan or lan-fast.") var profile = "lan"
   @Option(name: .customLong("out"), help: "The folder of what was measured.")

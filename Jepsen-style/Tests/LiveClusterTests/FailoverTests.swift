@@ -5,7 +5,7 @@ import Testing
 @testable import LiveCluster
 
 /// The whole product on a segment of network namespaces. Needs root, ip and nft.
-/// `scripts/failover-soak` is the same for an hour.
+/// `scripts/trials/failover-soak` is the same for an hour.
 @Suite("A moving address", .realTime, .realClusters, .serialized, .timeLimit(.minutes(10)))
 struct FailoverTests {
   @Test(

@@ -49,7 +49,7 @@ extension EndToEnd {
         let run = try await cluster.run(
           "/usr/bin/env",
           [
-            "python3", "/\(path)/scripts/frozen_holders.py", "--rounds", "3", "--cluster",
+            "python3", "/\(path)/scripts/trials/frozen_holders.py", "--rounds", "3", "--cluster",
             "\(cluster.endpoint(1))",
           ])
         #expect(run.code == 0, "\(run.output)\(run.errors)")

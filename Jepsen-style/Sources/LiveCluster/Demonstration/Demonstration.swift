@@ -20,7 +20,7 @@ package struct Demonstration {
   package func run() async throws -> Bool {
     let isSafe = try await showQuoin()
     guard Keepalived.isInstalled else {
-      text.line("\nkeepalived is not installed; scripts/demo-failover --with-keepalived does that")
+      text.line("\nkeepalived is not installed; scripts/demos/failover --with-keepalived does that")
       return isSafe
     }
     try await showKeepalived()

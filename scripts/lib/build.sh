@@ -1,0 +1,200 @@
+# shellcheck shell=bash
+# How the scripts build: docs/decisions/0008-one-build.md. Sourced by house.sh, never run.
+#
+# SwiftPM works in a directory that all of a user's checkouts share, so the dependencies are compiled
+# once. The results are copied into the checkout, where a build of another one cannot change them.
+# shellcheck disable=SC2154 # house.sh sets root
+
+# Chooses the build that the functions below make, and sets `programs` to where its results go.
+select_build() {
+  build_variant=$1
+  programs=$root/.build/$build_variant
+  # The import check rejects a module that imports one it does not declare.
+  build_flags=(--explicit-target-dependency-import-check error)
+  local debug_info=${QUOIN_DEBUG_INFO:+dwarf}
+  case $build_variant in
+    release) build_flags+=(--configuration release -Xswiftc -enforce-exclusivity=unchecked) ;;
+    checked) build_flags+=(--configuration release) ;;
+    unoptimized) build_flags+=(--configuration debug) ;;
+    asan) build_flags+=(--configuration release --sanitize address) ;;
+    tsan) build_flags+=(--configuration release --sanitize thread) ;;
+  esac
+  build_flags+=(-debug-info-format "${debug_info:-none}")
+}
+select_build release
+
+toolchain_resources() {
+  swift -print-target-info | sed -n 's/.*"runtimeResourcePath": "\(.*\)".*/\1/p'
+}
+
+has_lld() { [[ -x $(toolchain_resources)/../../bin/ld.lld ]]; }
+
+# Whether the toolchain can link Swift's runtime into a binary.
+has_static_runtime() {
+  local resources library
+  resources=$(toolchain_resources)
+  for library in swiftCore CoreFoundation _FoundationICU _FoundationCShims _FoundationCollections; do
+    [[ -e ${resources}_static/linux/lib$library.a ]] || return 1
+  done
+  has_lld
+}
+
+# One directory for each user, toolchain and set of flags. SwiftPM tracks sources and package versions.
+scratch_directory() {
+  local cache=${QUOIN_BUILD_CACHE:-${XDG_CACHE_HOME:-${HOME:-/nonexistent}/.cache}/quoin} key
+  mkdir -p "$cache" 2>/dev/null && [[ -O $cache ]] || cache=$root/.build/cache
+  key=$({
+    readlink -f "$(command -v swift)"
+    swift --version 2>/dev/null
+    echo "$EUID ${build_flags[*]}"
+  } | sha256sum)
+  realpath --canonicalize-missing "$cache/$build_variant-${key:0:12}"
+}
+
+# Runs a command with `scratch` set, while no other build uses that directory.
+with_scratch() {
+  local scratch lock commit
+  install_missing
+  require_swift
+  scratch=$(scratch_directory)
+  mkdir -p "$scratch"
+  exec {lock}>"$scratch/checkout.lock"
+  flock --nonblock "$lock" || {
+    say "Waiting for another build in $scratch"
+    flock "$lock"
+  }
+  # `swift build -c release` leaves a link here.
+  [[ ! -L $programs ]] || rm "$programs"
+  mkdir -p "$programs"
+  (
+    export QUOIN_TESTABLE=1
+    # For --version. A new value recompiles kvnode and kvctl, so only the shipped build has it.
+    if [[ $build_variant == release && -z ${QUOIN_COMMIT:-} ]] &&
+      commit=$(git -C "$root" describe --always --dirty=+ --exclude '*' 2>/dev/null); then
+      export QUOIN_COMMIT=$commit
+    fi
+    resolve
+    "$@" {lock}>&-
+  )
+  exec {lock}>&-
+}
+
+# Fetches the dependencies, or checks out the versions that this checkout has resolved.
+resolve() {
+  cmp --silent "$root/Package.resolved" "$scratch/last.resolved" && return
+  swift package --package-path "$root" --scratch-path "$scratch" resolve >&2
+  cp "$root/Package.resolved" "$scratch/last.resolved"
+}
+
+# Most of the time for BoringSSL's 500 files goes into parsing the same standard headers. Prints the
+# path of a precompiled header of them; fails if the flags that it must match are not known.
+precompiled_header() {
+  local header=$scratch/standard.h package options=(-std=c++17 -fPIC -fblocks) clang
+  clang=$(toolchain_resources)/../../bin/clang
+  for package in swift-crypto swift-nio-ssl; do
+    grep --quiet 'cxxLanguageStandard: .cxx17' "$scratch/checkouts/$package/Package.swift" || return
+  done
+  [[ -z ${CC:-} && $build_variant != ?san ]] || return
+  [[ $build_variant == unoptimized ]] || options+=(-O2)
+  # An upgrade of the system's headers invalidates it.
+  if ! "$clang" "${options[@]}" -include-pch "$header.pch" -fsyntax-only -x c++ /dev/null 2>/dev/null
+  then
+    printf '#include <%s>\n' algorithm array atomic limits memory new optional string_view \
+      type_traits utility >"$header"
+    "$clang" "${options[@]}" -fpch-instantiate-templates -x c++-header "$header" -o "$header.pch" ||
+      return
+  fi
+  echo "$header.pch"
+}
+
+swift_build() {
+  local header more=()
+  if has_lld; then more+=(-Xswiftc -use-ld=lld); fi
+  if header=$(precompiled_header); then more+=(-Xcxx -include-pch -Xcxx "$header"); fi
+  # The compilers need about 15 % less processor time with jemalloc, which kvnode needs anyway.
+  if [[ -z $(LD_PRELOAD=libjemalloc.so.2 env true 2>&1) ]]; then
+    local -x LD_PRELOAD=libjemalloc.so.2 MALLOC_CONF=thp:always
+  fi
+  swift build --package-path "$root" --scratch-path "$scratch" "${build_flags[@]}" "${more[@]}" \
+    "$@" >&2
+}
+
+# Copies results into the checkout; by a rename, because the old ones may be running.
+copy_out() {
+  local file configuration=release
+  [[ $build_variant != unoptimized ]] || configuration=debug
+  for file in "$@"; do
+    cp --reflink=auto "$scratch/$configuration/$file" "$programs/.$file.new"
+    mv "$programs/.$file.new" "$programs/$file"
+  done
+}
+
+# What distinguishes one build of a binary from another, apart from its sources.
+build_facts() {
+  printf '%s ' "$build_variant" "${QUOIN_DEBUG_INFO:-}" "$(readlink -f "$(command -v swift)")" \
+    "$(stat --format='%y %s' "$programs/$1")"
+}
+
+# Whether a binary is the one that was last built here, and no source has changed since that build
+# began. It goes by ctime, so a source that was restored with its old date counts as changed.
+# Further arguments are more directories of sources.
+is_built() {
+  local stamp=$programs/.built-$1
+  [[ -x $programs/$1 && -e $stamp && $(<"$stamp") == "$(build_facts "$1")" ]] || return 1
+  [[ -z $(find "$root"/Package.{swift,resolved} "$root"/{Sources,Jepsen-style/Sources} \
+    "$root"/Tests/RequestCost "$root/scripts/lib/build.sh" "${@:2}" \
+    -cnewer "$stamp" -print -quit) ]]
+}
+
+# Records that the named binaries are built from the sources as they were when `$1` was touched.
+mark_built() {
+  local product
+  for product in "${@:2}"; do
+    build_facts "$product" >"$programs/.built-$product"
+    touch --reference="$1" "$programs/.built-$product"
+  done
+}
+
+link_programs() {
+  touch "$programs/.began"
+  if has_static_runtime; then local -x QUOIN_STATIC_RUNTIME=1; fi
+  QUOIN_EXECUTABLES=$* swift_build
+  copy_out "$@"
+  mark_built "$programs/.began" "$@"
+}
+
+# Builds those of the named binaries that are out of date.
+build_programs() {
+  local product stale=()
+  for product in "$@"; do is_built "$product" || stale+=("$product"); done
+  ((${#stale[@]})) || return 0
+  say "Building ${stale[*]}"
+  with_scratch link_programs "${stale[@]}"
+}
+
+link_everything() {
+  touch "$programs/.began-tests"
+  swift_build --build-tests
+  copy_out quoinPackageTests.xctest
+  # The test bundle cannot have a static runtime, so the binaries are linked a second time.
+  link_programs "$@"
+  mark_built "$programs/.began-tests" quoinPackageTests.xctest
+}
+
+# Builds every module, binary, example and test. SwiftPM would take the second linking for a change.
+build_everything() {
+  local binaries=(kvnode kvctl vipguard faultlab RequestCost)
+  if is_built quoinPackageTests.xctest "$root"/{Tests,Jepsen-style/Tests}; then
+    build_programs "${binaries[@]}"
+  else
+    with_scratch link_everything "${binaries[@]}"
+  fi
+}
+
+link_tests() {
+  QUOIN_TESTS=$* swift_build --product quoinPackageTests
+  copy_out quoinPackageTests.xctest
+}
+
+# Builds the named test targets and only what they need.
+build_tests() { with_scratch link_tests "$@"; }

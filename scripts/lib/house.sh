@@ -1,0 +1,139 @@
+# shellcheck shell=bash
+# What the scripts share: paths, package installation and linting. Sourced, never run.
+set -euo pipefail
+
+root=$(cd -- "$(dirname -- "$(realpath -- "${BASH_SOURCE[0]}")")/../.." && pwd)
+
+# Debian packages beyond a Swift toolchain: git fetches the Swift packages, liblz4 compresses,
+# jemalloc is kvnode's heap.
+packages=(git liblz4-dev zlib1g-dev libjemalloc-dev)
+# What only tests with real networks, bent clocks and etcdctl use; they skip, and say so, without it.
+lab_packages=(iproute2 nftables libfaketime etcd-client curl jq)
+# What counts instructions; without it they are not judged.
+count_packages=(valgrind binutils)
+
+swift_sources=(Package.swift Sources Tests Jepsen-style)
+shell_sources=(scripts/{apt-to-tsv,check,down,faultlab,fix,instructions,lab,package,test,up}
+  scripts/runbook-trial scripts/packaging/{preinst,postinst,prerm,postrm} Jepsen-style/live-matrix .ci/run)
+
+say() { printf '==> %s\n' "$*"; }
+
+die() {
+  printf 'error: %s\n' "$*" >&2
+  exit 1
+}
+
+# Answers --help with the comment at the head of the script that asks.
+answer_help() {
+  case " $* " in *" --help "* | *" -h "*)
+    sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0"
+    exit
+    ;;
+  esac
+}
+
+require_swift() {
+  command -v swift >/dev/null ||
+    die "no swift on PATH: install Swift 6.2 or later, https://www.swift.org/install/linux"
+}
+
+# Those of the named packages that this Debian does not have.
+missing_of() {
+  local package
+  for package in "$@"; do
+    [[ $(dpkg-query --show --showformat='${db:Status-Abbrev}' "$package" 2>/dev/null) == ?i* ]] ||
+      printf '%s ' "$package"
+  done
+}
+
+install() {
+  say "Installing $*"
+  export DEBIAN_FRONTEND=noninteractive
+  apt-get -qq update || say "apt-get update failed; trying with the lists at hand"
+  apt-get -qq install --yes --no-install-recommends "$@" >/dev/null
+}
+
+# Installs those of the named packages that are missing, if allowed; otherwise says what to type.
+require_packages() {
+  local missing
+  read -ra missing <<<"$(missing_of "$@")"
+  ((${#missing[@]})) || return 0
+  ((EUID == 0)) ||
+    die "missing ${missing[*]}: run 'sudo apt-get install ${missing[*]}', then this again"
+  install "${missing[@]}"
+}
+
+# The same for what a build needs.
+install_missing() {
+  if ! command -v dpkg-query >/dev/null; then
+    say "not a Debian system: git and the headers of lz4 and jemalloc must be there already"
+    return
+  fi
+  require_packages "${packages[@]}"
+}
+
+# The same for what some tests like to have; none of it stops anything.
+install_lab() {
+  local missing
+  command -v dpkg-query >/dev/null || return 0
+  read -ra missing <<<"$(missing_of "${lab_packages[@]}" "${count_packages[@]}")"
+  ((${#missing[@]})) || return 0
+  { ((EUID == 0)) && install "${missing[@]}"; } ||
+    say "without ${missing[*]} some tests will skip, or instructions will not be counted"
+}
+
+# Fetches what looks at the scripts, where it is missing; a failure stops nothing.
+install_linters() {
+  local tools=$root/.build/linters
+  PATH=$PATH:$tools/bin
+  if ((EUID == 0)) && command -v apt-get >/dev/null; then
+    command -v shellcheck >/dev/null || install shellcheck || true
+    python3 -c 'import ensurepip' 2>/dev/null || install python3-venv || true
+  fi
+  if command -v ruff >/dev/null && command -v mypy >/dev/null; then return; fi
+  say "Fetching ruff and mypy"
+  python3 -m venv "$tools" || return 0
+  "$tools/bin/pip" install --quiet --disable-pip-version-check ruff==0.17.8 mypy==2.5.0 || true
+}
+
+# Looks at the form of every source and script; changes none.
+lint() {
+  require_swift
+  install_linters
+  say "Linting"
+  (cd "$root" && swift format lint --strict --parallel --recursive "${swift_sources[@]}")
+  if command -v shellcheck >/dev/null; then
+    (
+      cd "$root"
+      find scripts/{bench,demos,lib,trials} -maxdepth 1 -type f \
+        \( -name '*.sh' -o ! -name '*.*' \) \
+        -exec shellcheck --external-sources "${shell_sources[@]}" {} +
+    )
+  else
+    say "no shellcheck on PATH: the scripts were not linted"
+  fi
+  if command -v ruff >/dev/null && command -v mypy >/dev/null; then
+    (
+      cd "$root/scripts"
+      ruff check --no-cache --quiet .
+      mypy --cache-dir "$root/.build/mypy" --no-error-summary \
+        {bench,demos,packaging,runbook_trial,trials}/*.py {bench,demos,trials}/*/*.py
+    )
+  else
+    say "no ruff or no mypy on PATH: the Python scripts were not checked"
+  fi
+}
+
+# Becomes `kvctl cluster VERB ARGUMENTS`, in var/cluster when no directory is named.
+become_cluster() {
+  local verb=$1
+  shift
+  case " $* " in
+    *" --data "* | *" --data="*) ;;
+    *) set -- --data "$root/var/cluster" "$@" ;;
+  esac
+  exec "$programs/kvctl" cluster "$verb" "$@"
+}
+
+# shellcheck source=scripts/lib/build.sh
+source "$root/scripts/lib/build.sh"
