@@ -3,18 +3,23 @@
 import base64
 import json
 import os
+import re
+import select
 import signal
+import socket
 import ssl
 import subprocess
 import tempfile
+import time
 import urllib.request
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
 NODES = (1, 2, 3)
 _NETWORK = "192.0.2.0/24"
+HOST = "192.0.2.1"
 
 
 def create_network() -> None:
@@ -24,10 +29,17 @@ def create_network() -> None:
         "link add lan0 type veth peer name lan1",
         # Otherwise the far end responds to ARP probes, which looks like an address conflict.
         "link set lan1 arp off up",
-        "address add 192.0.2.1/24 dev lan0",
+        f"address add {HOST}/24 dev lan0",
         "link set lan0 up",
     ):
         subprocess.run(["ip", *command.split()], check=True)
+    # Balancers need it. The setting belongs to this network namespace.
+    Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
+
+
+def listen(port: int) -> socket.socket:
+    """A backend that passes TCP checks: the kernel completes the handshakes."""
+    return socket.create_server((HOST, port), backlog=4096)
 
 
 class Cluster:
@@ -64,15 +76,40 @@ class Cluster:
 
     def _configure(self, node: int, scratch: Path) -> subprocess.Popen[bytes]:
         """Enables service addresses, and backups on node 1. Returns the node's vipguard."""
-        socket = scratch / f"guard{node}"
+        path = scratch / f"guard{node}"
         file = self._data / f"n{node}" / "node.yaml"
-        settings = file.read_text().replace("vip:\n", f"vip:\n  guard: {socket}\n")
+        settings = file.read_text().replace("vip:\n", f"vip:\n  guard: {path}\n")
         settings += f"addresses:\n  networks: {_NETWORK}\n"
         if node == 1:
             settings += f"backup:\n  to: {scratch / 'backups'}\n"
         file.write_text(settings)
-        command = [str(self._programs / "vipguard"), "--socket", str(socket)]
+        command = [str(self._programs / "vipguard"), "--socket", str(path)]
         return subprocess.Popen([*command, "--networks", _NETWORK], stderr=subprocess.DEVNULL)
+
+    @contextmanager
+    def witness(self, node: int) -> Iterator[str]:
+        """Runs a witness that is not yet a member, and yields its disk ID."""
+        # Only starting a node creates its configuration file.
+        self.run("up", "--node", str(node), "--empty")
+        self.kill(node)
+        file = self._data / f"n{node}" / "node.yaml"
+        settings = re.sub(r"(?m)^vip:\n(  .*\n)*", "", file.read_text())
+        file.write_text(settings.replace("node:\n", "node:\n  witness: on\n"))
+        # `cluster up` would rewrite the file, or wait until the node has joined.
+        command = [str(self._programs / "kvnode"), "--config", str(file)]
+        with subprocess.Popen(command, stderr=subprocess.DEVNULL) as process:
+            try:
+                yield self._wait_for_status(node)["disk"]
+            finally:
+                process.kill()
+
+    def _wait_for_status(self, node: int) -> Any:
+        end = time.monotonic() + 30
+        while time.monotonic() < end:
+            with suppress(OSError):
+                return self.request("v1/status", node=node)
+            time.sleep(0.05)
+        raise TimeoutError(f"node {node} did not start")
 
     def request(
         self, path: str, body: str | None = None, method: str | None = None, node: int = 0
@@ -97,5 +134,12 @@ class Cluster:
     def leader(self) -> int:
         return int(self.request("v1/cluster")["leader"])
 
-    def kill(self, node: int) -> None:
-        os.kill(self.request("v1/status", node=node)["node"]["pid"], signal.SIGKILL)
+    def kill(self, *nodes: int) -> None:
+        """Kills them together, so that no failover completes in between, and awaits their exit."""
+        pids = [self.request("v1/status", node=node)["node"]["pid"] for node in nodes]
+        processes = [os.pidfd_open(pid) for pid in pids]
+        for process in processes:
+            signal.pidfd_send_signal(process, signal.SIGKILL)
+        for process in processes:
+            select.select([process], [], [], 30)
+            os.close(process)

@@ -3,15 +3,18 @@
 import argparse
 import shutil
 import time
+from contextlib import ExitStack
 from pathlib import Path
 
-from dashboard_cluster import NODES, Cluster, create_network
+from dashboard_cluster import HOST, NODES, Cluster, create_network, listen
 from dashboard_visitor import Visitor, require
 
 _WIDTHS = (390, 1440)
 _FAILOVER_SECONDS = 1
 _VIP = "http://127.0.0.100:7379/"
-_WEB, _DATABASE = "192.0.2.50", "192.0.2.51"
+_WEB, _DATABASE, _BALANCER = "192.0.2.50", "192.0.2.51", "192.0.2.52"
+# Three configured backends, and two that register themselves.
+_BACKEND_PORTS = range(8081, 8086)
 _PASSWORD = "ann's pässword"
 # Like the IDs that etcd clients choose, this exceeds the precision of a JavaScript number.
 _LARGE_LEASE = 2**62 + 1
@@ -25,6 +28,10 @@ def entry(path: str) -> str:
 
 def row(table: str, key: object) -> str:
     return f'#{table} [data-key="{key}"]'
+
+
+def backend(port: int) -> str:
+    return row("balancers", f"{HOST}:{port}")
 
 
 def log_out_and_in(visitor: Visitor, cluster: Cluster) -> None:
@@ -195,6 +202,61 @@ def serve_addresses(visitor: Visitor, cluster: Cluster) -> None:
     visitor.see(_HEALTHY, "Healthy")
 
 
+def define_balancer(cluster: Cluster, *backends: str) -> None:
+    cluster.post(
+        "v1/addresses",
+        address=_BALANCER,
+        name="shop",
+        port=80,
+        backends=backends,
+        backend_prefix="backends/",
+    )
+
+
+def show_failed_backends(visitor: Visitor, cluster: Cluster) -> None:
+    # Nothing listens on these ports, and a node names only the first four.
+    dead = [f"{HOST}:{port}" for port in range(9001, 9006)]
+    define_balancer(cluster, *dead)
+    visitor.see("#banner[data-level=bad]", "has no active backend")
+    visitor.see(backend(9005), "Down")
+    define_balancer(cluster, f"{HOST}:8081", "198.51.100.1:80", *dead)
+    visitor.see("#banner[data-level=warn]", "has 6 of 7 backends down")
+    visitor.see(backend(9005), "Down")
+    define_balancer(cluster, f"{HOST}:8081", "198.51.100.1:80", *dead, f"{HOST}:8082")
+    visitor.see("#banner[data-level=warn]", "has 6 of 8 backends down")
+    visitor.see(backend(8081), "Active")
+    visitor.see(row("balancers", "198.51.100.1:80"), "outside addresses.networks")
+    visitor.see(backend(9003), "Down")
+    visitor.see(backend(9004), "Unknown")
+    visitor.inspect("backends-down")
+
+
+def balance_connections(visitor: Visitor, cluster: Cluster) -> None:
+    """Leaves a balancer with a draining backend of each source."""
+    define_balancer(cluster, f"{HOST}:8081", f"{HOST}:8082", f"{HOST}:8083=2")
+    registrations = (f"{HOST}:8084=3", f"{HOST}:8085=0", "malformed", f"{HOST}:8081")
+    for name, value in enumerate(registrations):
+        cluster.put(f"backends/{name}", value)
+    visitor.see("#balancers", "4 of 5 backends active")
+    visitor.see_match(backend(8083), r"Active\s+2\s+configured")
+    visitor.see_match(backend(8084), r"Active\s+3\s+registered")
+    visitor.see(backend(8085), "Draining")
+    visitor.miss(f"{backend(8084)} button")
+    for port in (8081, 8082):
+        visitor.act(f"Drain backend {HOST}:{port}")
+        visitor.confirm()
+        visitor.see(backend(port), "Draining")
+    visitor.act(f"Set weight of {HOST}:8081")
+    visitor.fill("[name=weight]", "4")
+    visitor.inspect("weight")
+    visitor.confirm()
+    visitor.see_match(backend(8081), r"Active\s+4")
+    saved = cluster.request("v1/addresses")["addresses"][-1]["definition"]
+    expected = [f"{HOST}:8081=4", f"{HOST}:8082=0", f"{HOST}:8083=2"]
+    require((saved["backends"], saved["backend_prefix"]) == (expected, "backends/"), f"{saved}")
+    visitor.see(_HEALTHY, "All 2 service addresses are up")
+
+
 def drain_and_transfer(visitor: Visitor, cluster: Cluster) -> None:
     leader = cluster.leader()
     visitor.act(f"Drain node {leader}")
@@ -228,6 +290,23 @@ def add_and_remove_node(visitor: Visitor, cluster: Cluster) -> None:
     visitor.miss(row("nodes", 4))
 
 
+def show_witness(visitor: Visitor, cluster: Cluster) -> None:
+    with cluster.witness(5) as disk:
+        member = {"id": 5, "peer": "127.0.0.1:7395", "client": "127.0.0.1:7385", "disk": disk}
+        cluster.post("v1/cluster/members", **member)
+        visitor.see(row("nodes", 5), "Witness")
+        visitor.see(_HEALTHY, "4 of 4 voters")
+        visitor.miss('[aria-label="Make leader: node 5"], [aria-label="Drain node 5"]')
+        visitor.inspect("witness")
+        visitor.act(f"Move {_BALANCER}")
+        visitor.see_match("#dialog select", r"^(?![^]*node 5)node")
+        visitor.confirm("#dismiss")
+    visitor.see_match(row("nodes", 5), r"Unreachable\s*Witness")
+    visitor.act("Remove node 5")
+    visitor.confirm()
+    visitor.miss(row("nodes", 5))
+
+
 def work_as_restricted_user(visitor: Visitor, cluster: Cluster) -> None:
     cluster.put("motd", "hello")
     cluster.post("v1/locks/shop%2Fimport", ttl="10m", value="host-3")
@@ -235,6 +314,10 @@ def work_as_restricted_user(visitor: Visitor, cluster: Cluster) -> None:
     visitor.submit_login("ann", _PASSWORD)
     visitor.see("#user", "ann")
     visitor.see("#addresses", _WEB)
+    visitor.see(backend(8081), "Active")
+    visitor.see(backend(8085), "Draining")
+    visitor.see("#balancers", "Not listed: 1 registered backend")
+    visitor.see_match(row("request-chart", "writes"), r"\d")
     visitor.miss("main button")
     visitor.inspect("restricted-overview")
     visitor.view("access")
@@ -276,8 +359,7 @@ def work_as_restricted_user(visitor: Visitor, cluster: Cluster) -> None:
 def lose_quorum(visitor: Visitor, cluster: Cluster) -> None:
     others = [node for node in NODES if node != cluster.node]
     version = cluster.request("v1/cluster")["nodes"][others[0] - 1]["version"]
-    for node in others:
-        cluster.kill(node)
+    cluster.kill(*others)
     visitor.see("#banner[data-level=bad]", "No quorum")
     visitor.see("#stale", "last known state")
     visitor.see("#keys-error", "Stale")
@@ -285,6 +367,7 @@ def lose_quorum(visitor: Visitor, cluster: Cluster) -> None:
     visitor.view("overview")
     visitor.see(row("nodes", others[0]), version)
     visitor.see(row("addresses", _WEB), "Was healthy")
+    visitor.see(backend(8084), "Was active")
     visitor.miss("main button")
     visitor.inspect("no-quorum")
     visitor.reload()
@@ -311,9 +394,12 @@ def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
         revoke_lease_and_session,
         manage_access,
         serve_addresses,
+        show_failed_backends,
+        balance_connections,
         show_graphs,
         drain_and_transfer,
         add_and_remove_node,
+        show_witness,
         work_as_restricted_user,
         lose_quorum,
     ):
@@ -362,7 +448,11 @@ def main() -> None:
         print(f"At {width} pixels:", flush=True)
         for is_secure, scenario in ((False, try_failover), (True, try_secure_cluster)):
             cluster = Cluster(options.programs, options.data, is_secure)
-            with cluster.running(), Visitor(options.chromium, width, options.pictures) as visitor:
+            with ExitStack() as stack:
+                for port in _BACKEND_PORTS:
+                    stack.enter_context(listen(port))
+                stack.enter_context(cluster.running())
+                visitor = stack.enter_context(Visitor(options.chromium, width, options.pictures))
                 check_requests(visitor, scenario(visitor, cluster))
 
 

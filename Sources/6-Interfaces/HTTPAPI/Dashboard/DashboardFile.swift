@@ -8,6 +8,8 @@ enum DashboardFile: String, CaseIterable {
   case access = "access.js"
   case addresses = "addresses.js"
   case api = "api.js"
+  case backends = "backends.js"
+  case balancers = "balancers.js"
   case banner = "banner.js"
   case changes = "changes.js"
   case chart = "chart.js"
@@ -53,6 +55,8 @@ enum DashboardFile: String, CaseIterable {
     case .access: PackageResources.access_js
     case .addresses: PackageResources.addresses_js
     case .api: PackageResources.api_js
+    case .backends: PackageResources.backends_js
+    case .balancers: PackageResources.balancers_js
     case .banner: PackageResources.banner_js
     case .changes: PackageResources.changes_js
     case .chart: PackageResources.chart_js

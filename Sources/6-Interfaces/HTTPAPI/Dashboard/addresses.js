@@ -1,11 +1,13 @@
 // The table of service addresses.
 
 import { post } from "./api.js";
+import { isBalancer } from "./backends.js";
 import { choice, confirmAction } from "./dialog.js";
 import { action, actionsCell, badge, byId, cell, make, render } from "./dom.js";
 import { plural, timestamp } from "./format.js";
 import { serviceHealth } from "./health.js";
 import { user } from "./permissions.js";
+import { isWitness } from "./state.js";
 
 export function showAddresses(state) {
   const addresses = state.services?.addresses ?? [];
@@ -14,14 +16,17 @@ export function showAddresses(state) {
 }
 
 function row(service, { status, services, servicesError, isStale }) {
-  const { address, holder, nodes } = service;
+  const { address, holder, nodes, definition = {} } = service;
   const { level, label, reports } = serviceHealth(service, services);
   const isOutdated = isStale || Boolean(servicesError);
   const targets = status.nodes.map((node) => node.id)
-    .filter((id) => id !== holder && (!nodes.length || nodes.includes(id)));
+    .filter((id) => id !== holder && !isWitness(id) && (!nodes.length || nodes.includes(id)));
   return make(
     "tr", { "data-key": address, "data-stale": isOutdated && "" },
-    make("td", { class: "title" }, make("strong", {}, service.name), make("small", {}, address)),
+    make(
+      "td", { class: "title" }, make("strong", {}, service.name),
+      make("small", {}, [address, ...definition.group ?? []].join(", ")),
+      definition.unit && make("small", {}, definition.unit)),
     cell("Status", isOutdated ? badge(`Was ${label.toLowerCase()}`) : badge(label, level)),
     cell(
       "Holder", holder ? `node ${holder}` : "none",
@@ -29,10 +34,10 @@ function row(service, { status, services, servicesError, isStale }) {
     cell("Policy", service.policy),
     cell("Tolerates", plural(service.may_fail, "failure")),
     make(
-      "td", { "data-name": "Health check", class: "wide" }, service.check ?? "none",
-      failures(reports)),
+      "td", { "data-name": "Health check", class: "wide" },
+      service.check ?? (isBalancer(service) ? "any active backend" : "none"), failures(reports)),
     actionsCell(user.isRoot && targets.length > 0
-      && action("Move", `Move ${address}`, () => move(address, targets, services))));
+      && action("Move", `Move ${address}`, () => move(service, targets, services))));
 }
 
 /** Nodes usually fail for the same reason, which is shown once. */
@@ -44,7 +49,8 @@ function failures(reports) {
   });
 }
 
-function move(address, targets, services) {
+function move(service, targets, services) {
+  const { address } = service;
   const options = targets.map((id) => {
     const node = services.nodes.find((one) => one.node === id);
     const health = node?.health.find((one) => one.address === address);
@@ -52,7 +58,8 @@ function move(address, targets, services) {
   });
   confirmAction({
     title: `Move ${address}`,
-    text: "The address moves as soon as the node can hold it. Open connections to it will break.",
+    text: "The address moves as soon as the node can hold it. Open connections to it "
+      + `${isBalancer(service) ? "usually continue" : "will break"}.`,
     verb: "Move",
     fields: [choice("Target node", "to", options)],
     run: ({ to }) => post(`v1/addresses/${address}/move`, { to: Number(to) }),

@@ -1,6 +1,8 @@
 // Judges the health of the cluster and its services.
 
+import { assessBackends, isBalancer } from "./backends.js";
 import { plural, seconds } from "./format.js";
+import { isWitness } from "./state.js";
 
 // The same threshold as the QuoinCertificateEnds alert.
 const certificateWarningSeconds = 21 * 86_400;
@@ -9,13 +11,18 @@ export const certificateLevel = (secondsLeft) =>
   (secondsLeft <= 0 ? "bad" : secondsLeft < certificateWarningSeconds && "warn");
 
 /** A service address is only as healthy as its holder: under `follow`, standbys fail by design. */
-export function serviceHealth({ address, holder, moving }, services) {
-  const reports = services.nodes.flatMap(({ node, health }) =>
+export function serviceHealth(service, services) {
+  const { address, holder, moving } = service;
+  // A witness reports that it cannot hold the address, which is no failure.
+  const candidates = services.nodes.filter(({ node }) => !isWitness(node));
+  const reports = candidates.flatMap(({ node, health }) =>
     health.filter((one) => one.address === address).map((one) => ({ node, ...one })));
   const own = reports.find(({ node }) => node === holder);
   const down = (label, problem) => ({ level: "bad", label, problem, reports });
   if (!holder) return down("Unassigned", "is not held by any node");
   if (own?.state === "unable") return down("Unavailable", `cannot be held by node ${holder}`);
+  const { report, failed } = isBalancer(service) ? assessBackends(service, reports) : {};
+  if (report?.active === 0) return down("No backends", "has no active backend");
   if (own?.state === "failing") {
     const isEverywhere = reports.every(({ state }) => state !== "healthy");
     const where = isEverywhere ? "every node" : `node ${holder}`;
@@ -24,6 +31,10 @@ export function serviceHealth({ address, holder, moving }, services) {
   if (!own) {
     const problem = `has no health report from node ${holder}`;
     return { level: "warn", label: "Unknown", problem, reports };
+  }
+  if (failed) {
+    const problem = `has ${failed} of ${plural(report.total, "backend")} down`;
+    return { level: "warn", label: "Degraded", problem, reports };
   }
   return { level: moving ? "accent" : "good", label: moving ? "Moving" : "Healthy", reports };
 }

@@ -5,7 +5,7 @@ import { capitalized, latency, number, seconds, size } from "./format.js";
 import { certificateLevel } from "./health.js";
 import { addNode, drain, removeNode, transferLeadership, undrain } from "./membership.js";
 import { user } from "./permissions.js";
-import { commitIndex } from "./state.js";
+import { commitIndex, isWitness } from "./state.js";
 
 export function showNodes(state) {
   const { nodes } = state.status;
@@ -28,7 +28,8 @@ function row(node, { status, services, lastReports }) {
       report.host && make("span", { class: "host" }, report.host),
       make("small", {}, node.client)),
     cell(
-      "Role", roleBadge(node, status), isDrained && badge("Drained", "warn"),
+      "Role", roleBadge(node, status), isWitness(id) && badge("Witness"),
+      isDrained && badge("Drained", "warn"),
       !reachable && lastReports.has(id) && make("small", {}, "last known values")),
     cell("Version", report.version ?? "–"),
     cell("Uptime", reachable ? optional(node.uptime_seconds, seconds) : "–"),
@@ -43,6 +44,8 @@ function roleBadge({ reachable, standing, role, id }, status) {
   if (!reachable) return badge("Unreachable", "bad");
   if (id === status.leader) return badge("Leader", "accent");
   if (standing === "stranger") return badge("Non-member", "warn");
+  // The witness badge says it all.
+  if (isWitness(id) && standing === "voter" && role === "follower") return false;
   return badge(capitalized(standing === "voter" ? role.replace("_", "-") : standing));
 }
 
@@ -58,12 +61,13 @@ const certificate = (left) => make(
   "span", { "data-level": certificateLevel(left) }, left > 0 ? `${seconds(left)} left` : "expired");
 
 function actions({ id, reachable, standing }, status, isDrained) {
-  const canLead = reachable && standing === "voter" && id !== status.leader && !isDrained;
+  // A witness neither keeps leadership nor holds addresses, so there is nothing to give or drain.
+  const canServe = !isDrained && !isWitness(id);
+  const canLead = canServe && reachable && standing === "voter" && id !== status.leader;
   return [
     canLead && action("Make leader", `Make leader: node ${id}`, () => transferLeadership(id)),
-    isDrained
-      ? action("Undrain", `Undrain node ${id}`, () => undrain(id))
-      : action("Drain", `Drain node ${id}`, () => drain(id)),
+    isDrained && action("Undrain", `Undrain node ${id}`, () => undrain(id)),
+    canServe && action("Drain", `Drain node ${id}`, () => drain(id)),
     action("Remove", `Remove node ${id}`, () => removeNode(id)),
   ];
 }

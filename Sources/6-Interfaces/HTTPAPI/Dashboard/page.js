@@ -2,6 +2,7 @@
 
 import { accessView } from "./access.js";
 import { showAddresses } from "./addresses.js";
+import { showBalancers } from "./balancers.js";
 import { showBanner } from "./banner.js";
 import { coordinationView } from "./coordination.js";
 import { byId, setText } from "./dom.js";
@@ -29,7 +30,9 @@ function showCluster() {
   if (!state.status) return;
   setText("cluster", state.status.cluster);
   observe(state.status);
-  for (const show of [showSummary, showNodes, showAddresses, showTimeline]) show(state);
+  for (const show of [showSummary, showNodes, showAddresses, showBalancers, showTimeline]) {
+    show(state);
+  }
 }
 
 function showAccount() {

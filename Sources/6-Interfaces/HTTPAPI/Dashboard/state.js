@@ -1,6 +1,7 @@
 // The cluster's state as last reported, kept current from the status stream.
 
 import { get } from "./api.js";
+import { loadRegistrations } from "./backends.js";
 import { subscribe } from "./stream.js";
 import { throttled } from "./throttle.js";
 
@@ -26,6 +27,9 @@ export const state = {
 
 export const commitIndex = (status) => Math.max(...status.nodes.map((node) => node.commit_index));
 
+/** An unreachable node does not say so, but its last report does. */
+export const isWitness = (id) => state.lastReports.get(id)?.witness === true;
+
 export function trackCluster(onChange) {
   let staleTimer = null;
   const publish = () => {
@@ -45,6 +49,9 @@ export function trackCluster(onChange) {
     await get("v1/addresses").then(
       (services) => Object.assign(state, { services, servicesError: null }),
       (error) => { state.servicesError = error.message; });
+    publish();
+    if (state.servicesError) return;
+    await loadRegistrations(state.services, state.status.revision);
     publish();
   });
   const refreshClaims = throttled(async () => {

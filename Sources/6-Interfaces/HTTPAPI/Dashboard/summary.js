@@ -19,7 +19,7 @@ export function showSummary({ status, confirmed, lastReports }) {
   const keys = Math.max(...((confirmed ?? status).nodes.map((node) => node.keys)));
   render(byId("summary"), [
     leaderTile(status, confirmed),
-    vipTile(status.vip),
+    vipTile(status.vip, nodes.some((node) => node.witness)),
     tile("keys", "Keys", number(keys), `revision ${number(status.revision)}`),
     backupTile(nodes),
     certificateTile(nodes),
@@ -32,8 +32,10 @@ function leaderTile({ leader, term }, confirmed) {
   return tile("leader", "Leader", "None", note, "bad");
 }
 
-function vipTile(vip) {
-  if (!vip) return tile("vip", "Virtual IP", "None", "not configured");
+function vipTile(vip, hasWitness) {
+  // A witness has no VIP setting, so the page that it serves cannot tell whether there is one.
+  const absent = hasWitness ? "not configured on this node" : "not configured";
+  if (!vip) return tile("vip", "Virtual IP", "None", absent);
   const note = vip.holder ? `held by node ${vip.holder}` : "not held";
   return tile("vip", "Virtual IP", vip.address, note, !vip.holder && "bad");
 }
