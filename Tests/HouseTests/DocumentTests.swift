@@ -11,7 +11,15 @@ struct DocumentTests {
       + docs.filter { $0.hasSuffix(".md") }.sorted().map { "docs/\($0)" }
   }()
 
-  @Test("every file that a document names exists", arguments: documents)
+  /// The pages of the libraries' DocC catalogs.
+  private static let catalogPages = ["Sources", "Jepsen-style/Sources"].flatMap { top in
+    let folder = "\(SourceTree.house.root)/\(top)"
+    let paths = (try? FileManager.default.subpathsOfDirectory(atPath: folder)) ?? []
+    return paths.filter { $0.contains(".docc/") && $0.hasSuffix(".md") }.sorted()
+      .map { "\(top)/\($0)" }
+  }
+
+  @Test("every file that a document names exists", arguments: documents + catalogPages)
   func names(document: String) {
     let names = DocumentReader.names(in: SourceTree.house.text(of: document), at: document)
     for name in names where !SourceTree.house.has(name) {
@@ -76,7 +84,7 @@ struct DocumentTests {
 
   @Test("every example in Swift, in documents and docstrings, is one that the gate compiles")
   func examples() {
-    let pages = ["Jepsen-style/README.md"] + Self.documents
+    let pages = ["Jepsen-style/README.md"] + Self.documents + Self.catalogPages
     var shown = pages.map { page in
       (page, ExampleReader.examples(inDocument: SourceTree.house.text(of: page)))
     }

@@ -13,8 +13,9 @@ lab_packages=(iproute2 nftables libfaketime etcd-client curl jq)
 count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
-shell_sources=(scripts/{apt-to-tsv,check,down,faultlab,fix,instructions,lab,package,test,up}
-  scripts/runbook-trial scripts/packaging/{preinst,postinst,prerm,postrm} Jepsen-style/live-matrix .ci/run)
+shell_sources=(scripts/{api-docs,apt-to-tsv,check,down,faultlab,fix,instructions,lab,package}
+  scripts/{runbook-trial,test,up} scripts/packaging/{preinst,postinst,prerm,postrm}
+  Jepsen-style/live-matrix .ci/run)
 
 say() { printf '==> %s\n' "$*"; }
 
