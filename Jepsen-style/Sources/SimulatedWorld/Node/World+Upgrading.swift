@@ -24,7 +24,8 @@ extension World {
     schedule(.upgrade, in: upgradePause)
     guard let old = nodes.first(where: { $0.program < .newest && $0.nextProgram == nil }) else {
       // Refused while somebody is away or has the old program; then the operator asks again.
-      if let leader { _ = ask(leader, .raiseLevel(to: nil)) }
+      // The first release does not have this request at all.
+      if let leader, leader.program == .newest { _ = ask(leader, .raiseLevel(to: nil)) }
       return
     }
     upgrade(old)
