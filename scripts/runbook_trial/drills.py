@@ -7,9 +7,12 @@ import signal
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 
+from fault_drill import FaultDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
 from runbook import PASSWORD, Runbook, expect, rejected
+from service_cluster import ServiceCluster
 from service_drill import ServiceDrill
 from site_drill import SiteDrill
 
@@ -20,6 +23,12 @@ _ADDRESSES = {
 _VIP = "10.0.0.100"
 _CONFIGURATION = "/etc/quoin/node.yaml"
 _INSTALL = "apt install ./quoin_*.deb"
+# Each gets new machines, and the seed.
+_SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
+    "basics": lambda cluster, _: ServiceDrill(cluster).run(),
+    "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
+}
+_LONG_DRILLS = ("faults", "backends", "throughput")
 
 
 class Drills:
@@ -212,13 +221,17 @@ class Drills:
         self.wait_for_status("unreachable")
         rejected(self.n4, self.n1.must("kvctl member token --node 3"), "epoch")
 
-    def services(self, haproxy: pathlib.Path) -> None:
-        for machine in (*self.nodes, self.n4, self.laptop):
-            self.replace(machine)
-        for machine in self.nodes[:2]:
-            shutil.copytree(haproxy, machine.root / "root/haproxy")
-            machine.must("dpkg --install haproxy/*.deb")
-        ServiceDrill(self.book, self.nodes, self.n4, self.laptop).run()
+    def services(self, options: argparse.Namespace) -> None:
+        machines = (*self.nodes, self.n4, self.laptop)
+        for name in options.only or [n for n in _SERVICE_DRILLS if n not in _LONG_DRILLS]:
+            print(f"==> Drill: {name}", flush=True)
+            for machine in machines:
+                machine.destroy()
+            for machine in self.nodes:
+                self.replace(machine)
+            self.n4.boot()
+            self.laptop.boot()
+            _SERVICE_DRILLS[name](ServiceCluster(self.book, machines, options.debs), options.seed)
 
     def upgrade(self, previous: pathlib.Path) -> None:
         print(f"==> Upgrade from {previous.name}", flush=True)
@@ -247,17 +260,19 @@ class Drills:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/runbook-trial")
-    for name in ("--image", "--docs", "--package", "--haproxy", "--previous"):
+    for name in ("--image", "--docs", "--package", "--debs", "--previous"):
         parser.add_argument(name, type=pathlib.Path, required=name != "--previous")
     parser.add_argument("--services", action="store_true")
+    parser.add_argument("--only", nargs="+", choices=_SERVICE_DRILLS)
+    parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     prepare_network()
     with tempfile.TemporaryDirectory(dir=options.image.parent) as work:
         drills = Drills(options, pathlib.Path(work))
         try:
-            if options.services:
-                return drills.services(options.haproxy)
+            if options.services or options.only:
+                return drills.services(options)
             drills.mistakes()
             drills.install()
             drills.machines_come_and_go()
@@ -267,13 +282,14 @@ def main() -> None:
             drills.disaster()
             if options.previous:
                 drills.upgrade(options.previous)
-            drills.services(options.haproxy)
+            drills.services(options)
             if drills.book.unused:
                 raise Failed(f"sections that were not run: {drills.book.unused}")
         except Failed as error:
             for machine in drills.machines.values():
                 if machine.is_on:
-                    print(machine.run("journalctl -q -n 6 -u 'quoin-*'").text, file=sys.stderr)
+                    journal = "journalctl -q -n 6 -u 'quoin-*' 2>/dev/null"
+                    print(machine.run(journal).text, file=sys.stderr)
             sys.exit(f"error: {error}")
         finally:
             for machine in drills.machines.values():

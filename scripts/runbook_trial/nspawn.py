@@ -7,7 +7,7 @@ import shutil
 import signal
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 # One bridge for each: 10.0.0.0/24 and 10.0.1.0/24.
@@ -43,6 +43,24 @@ def prepare_network() -> None:
     _host("mount", "-t", "tmpfs", "run", "/run")
     for site in SITES:
         _host("ip", "link", "add", site, "up", "type", "bridge")
+
+
+@contextlib.contextmanager
+def partition(*links: tuple["Machine", "Machine"]) -> Iterator[None]:
+    """Drops every frame from the first machine of a pair to the second. No link loses carrier."""
+    rules = "".join(f"iifname {one.name} oifname {other.name} drop; " for one, other in links)
+    chain = f"chain forward {{ type filter hook forward priority 0; {rules}}}"
+    _host("nft", f"table bridge partition {{ {chain}; }}")
+    try:
+        yield
+    finally:
+        _host("nft", "delete table bridge partition")
+
+
+def isolation(one: "Machine", of: Iterable["Machine"]) -> contextlib.AbstractContextManager[None]:
+    """Partitions a machine from the others of a group, in both directions."""
+    others = [other for other in of if other is not one]
+    return partition(*((one, other) for other in others), *((other, one) for other in others))
 
 
 class Machine:
@@ -147,6 +165,54 @@ class Machine:
             raise Failed(f"{self.name}: {command} exited with {result.status}:\n{result.text}")
         return result.text
 
+    @contextlib.contextmanager
+    def in_network(self, *words: object) -> Iterator["subprocess.Popen[str]"]:
+        """Runs a program of the real host in this machine's network namespace."""
+        with subprocess.Popen(
+            ["nsenter", f"--net=/run/netns/{self.name}", *map(str, words)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        ) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+    def unit_processes(self, unit: str) -> pathlib.Path:
+        """The file in which the kernel lists the processes of a service."""
+        return self.cgroup / "payload/system.slice" / f"{unit}.service/cgroup.procs"
+
+    def runs(self, unit: str) -> bool:
+        with contextlib.suppress(OSError):
+            return bool(self.unit_processes(unit).read_text())
+        return False
+
+    def kill(self, *units: str) -> None:
+        """Sends SIGKILL to the processes of services, without systemd's knowledge."""
+        for unit in units:
+            for pid in self.unit_processes(unit).read_text().split():
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(int(pid), signal.SIGKILL)
+
+    @contextlib.contextmanager
+    def frozen(self) -> Iterator[None]:
+        """No process runs, not even systemd. The kernel and its clock do."""
+        self._set_frozen(True)
+        try:
+            yield
+        finally:
+            self._set_frozen(False)
+
+    def _set_frozen(self, is_frozen: bool) -> None:
+        (self.cgroup / "payload/cgroup.freeze").write_text(str(int(is_frozen)))
+
+    def shut_down(self) -> None:
+        self.run("systemctl poweroff")
+        process = self._nspawn
+        wait_until(f"{self.name} to halt", lambda: not process or process.poll() is not None, 100)
+        self.cut_power()
+
     @property
     def is_on(self) -> bool:
         return self._nspawn is not None
@@ -154,7 +220,10 @@ class Machine:
     def cut_power(self) -> None:
         if self._nspawn is None:
             return
-        # First, so that the others see silence and no closed connections.
+        # Its processes must not react to the loss of the link. One that has halted has none.
+        with contextlib.suppress(FileNotFoundError):
+            self._set_frozen(True)
+        # Before the kill, so that the others see silence and no closed connections.
         _host("ip", "link", "delete", self.name)
         if self._nspawn.poll() is None:
             os.kill(self._init or self._nspawn.pid, signal.SIGKILL)

@@ -19,23 +19,36 @@ class Runbook:
     def __init__(self, docs: pathlib.Path, machines: dict[str, Machine]) -> None:
         self._machines = machines
         self._sections: dict[str, list[tuple[str, str]]] = {}
+        self._listings: dict[str, list[str]] = {}
         self._done: set[str] = set()
         self._printed: list[str] = []
         for page in _PAGES:
             self._read((docs / page).read_text())
 
     def _read(self, text: str) -> None:
-        heading, is_console = "", False
+        heading, language = "", None
         for line in text.splitlines():
             if line.startswith("```"):
-                is_console = line == "```console"
-            elif line.startswith("## "):
-                heading = line[3:]
-            elif is_console:
+                language = line[3:] if language is None else None
+                if language not in (None, "console"):
+                    self._listings.setdefault(heading, []).append("")
+            elif language == "console":
                 found = _COMMAND.fullmatch(line)
                 if not found:
                     raise Failed(f"'{line}' has no prompt")
                 self._sections.setdefault(heading, []).append((found[1], found[2]))
+            elif language is not None:
+                self._listings[heading][-1] += line + "\n"
+            elif line.startswith("## "):
+                heading = line[3:]
+
+    def commands(self, heading: str) -> list[tuple[str, str]]:
+        """A section's commands, each after the name of its machine."""
+        return self._sections[heading]
+
+    def listings(self, heading: str) -> list[str]:
+        """A section's other code blocks, such as configuration files."""
+        return self._listings[heading]
 
     def steps(self, heading: str, confirmation: str | None = None) -> Iterator[str]:
         """Runs a section's commands one by one, and yields what each has printed.

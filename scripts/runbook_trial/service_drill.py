@@ -1,16 +1,12 @@
 """The drills of KEEPALIVED.md and LOAD-BALANCING.md, and of the hooks in ADDRESSES.md."""
 
-import contextlib
 import json
-import pathlib
-import subprocess
-import sys
 import threading
 import time
-from collections.abc import Iterator, Sequence
 
 from nspawn import Failed, Machine, wait_until
-from runbook import Runbook, expect, rejected
+from runbook import expect, rejected
+from service_cluster import ServiceCluster, count_connections
 
 _HOOK = """#!/bin/sh
 echo "$1 $QUOIN_FENCING_TOKEN" >>/var/lib/quoin/hook.log
@@ -18,37 +14,20 @@ echo "$1 $QUOIN_FENCING_TOKEN" >>/var/lib/quoin/hook.log
 """
 
 
-def _runs_haproxy(machine: Machine) -> bool:
-    with contextlib.suppress(OSError):
-        return any(path.read_text() for path in machine.cgroup.glob("**/haproxy.service/*.procs"))
-    return False
-
-
 class ServiceDrill:
-    def __init__(
-        self, book: Runbook, nodes: Sequence[Machine], server: Machine, client: Machine
-    ) -> None:
-        self._book, self._server, self._client = book, server, client
-        self._hosts, self._witness = nodes[:2], nodes[2]
+    def __init__(self, cluster: ServiceCluster) -> None:
+        self._cluster, self._book = cluster, cluster.book
+        self._hosts, self._witness = cluster.hosts, cluster.witness
+        self._server, self._client = cluster.server, cluster.client
+        self._wait_for, self._holder = cluster.wait_for, cluster.holder
+        self._traffic = cluster.traffic
 
     def run(self) -> None:
-        expect(self._book.run("Two machines and a witness"), "two voters tolerate no failure")
-        self._wait_for("kvctl status", "witness")
+        self._cluster.create()
         self._mistakes()
         self._hooks()
         self._managed_unit()
         self._balancer()
-
-    def _wait_for(self, command: str, text: str) -> None:
-        wait_until(f"'{text}' from {command}", lambda: text in self._witness.run(command).text)
-
-    def _holder(self, address: str) -> Machine:
-        def find() -> list[Machine]:
-            running = [host for host in self._hosts if host.is_on]
-            return [host for host in running if f"{address}/" in host.run("ip address").text]
-
-        wait_until(f"one holder of {address}", lambda: len(find()) == 1)
-        return find()[0]
 
     def _mistakes(self) -> None:
         print("==> Mistakes with addresses", flush=True)
@@ -71,8 +50,6 @@ class ServiceDrill:
         if run(f"kvctl address history {self._server.address}").count("\n") != 1:
             raise Failed("another host's address was assigned")
         run(f"kvctl address rm {self._server.address} && kvctl address rm 10.0.0.81")
-        run("kvctl leader move 3")
-        self._wait_for("kvctl status", "witness")
 
     def _hooks(self) -> None:
         print("==> Hooks", flush=True)
@@ -109,7 +86,7 @@ class ServiceDrill:
         def observe() -> None:
             while not done.wait(0.01):
                 # Twice, because the hosts are not read at the same instant.
-                if all(_runs_haproxy(host) for host in [*self._hosts, self._hosts[0]]):
+                if all(host.runs("haproxy") for host in [*self._hosts, self._hosts[0]]):
                     overlaps.append(time.time())
 
         threading.Thread(target=observe, daemon=True).start()
@@ -131,14 +108,14 @@ class ServiceDrill:
     def _fail_over(self, fault: str) -> None:
         self._wait_for("kvctl status", "can lose 1 more")
         holder, before = self._holder("10.0.0.80"), self._assignments()
-        wait_until("the unit", lambda: _runs_haproxy(holder))
+        wait_until("the unit", lambda: holder.runs("haproxy"))
         began = time.monotonic()
         if fault == "power":
             holder.cut_power()
         else:
             holder.must(fault)
         wait_until("a new holder", lambda: self._assignments() not in (before, None))
-        wait_until("the unit to run", lambda: any(map(_runs_haproxy, self._hosts)))
+        wait_until("the unit to run", lambda: any(host.runs("haproxy") for host in self._hosts))
         print(f"{holder.name}: {fault}: {time.monotonic() - began:.1f} s", flush=True)
         if not holder.is_on:
             holder.boot()
@@ -146,26 +123,6 @@ class ServiceDrill:
     def _assignments(self) -> object:
         listed = json.loads(self._witness.must("kvctl --timeout 20s address ls -o json"))
         return next(entry["since_ms"] for entry in listed["addresses"] if entry["name"] == "web")
-
-    @contextlib.contextmanager
-    def _traffic(self, machine: Machine, *words: object) -> Iterator["subprocess.Popen[str]"]:
-        program = pathlib.Path(__file__).with_name("echo_traffic.py")
-        command = ["ip", "netns", "exec", machine.name, sys.executable, program, *words]
-        process = subprocess.Popen(
-            list(map(str, command)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
-        )
-        try:
-            yield process
-        finally:
-            process.kill()
-            process.wait()
-
-    def _alive(self, client: "subprocess.Popen[str]") -> dict[str, int]:
-        assert client.stdin and client.stdout
-        print(file=client.stdin, flush=True)
-        counts: dict[str, int] = json.loads(client.stdout.readline() or "{}")
-        print(f"    {sum(counts.values())} connections, by backend: {counts}", flush=True)
-        return counts
 
     def _balancer(self) -> None:
         sources = [f"10.0.0.{number}" for number in range(50, 60)]
@@ -179,10 +136,10 @@ class ServiceDrill:
                 self._wait_for("kvctl status", "can lose 1 more")
                 holder = self._holder("10.0.0.101")
                 with self._traffic(self._client, *connect, *addresses) as client:
-                    if sum(self._alive(client).values()) != 1000:
+                    if sum(count_connections(client).values()) != 1000:
                         raise Failed("the balancer does not forward")
                     holder.cut_power()
-                    if sum(self._alive(client).values()) < least:
+                    if sum(count_connections(client).values()) < least:
                         raise Failed("connections broke with their holder")
                 holder.boot()
                 # Closed connections would keep their ports in use for two minutes.
@@ -193,15 +150,15 @@ class ServiceDrill:
             self._wait_for("kvctl balancer ls", "3 of 3 backends active")
             self._holder("10.0.0.101")
             with self._traffic(self._client, *connect, sources[1]) as client:
-                before = self._alive(client)
+                before = count_connections(client)
                 self._book.run("Drain a backend")
-                if self._alive(client) != before:
+                if count_connections(client) != before:
                     raise Failed("draining broke connections")
             self._witness.must("kvctl balancer set shop --backend-prefix backends/")
             self._witness.must("kvctl balancer set shop --backends 10.0.0.4:8081=0,10.0.0.4:9")
             self._witness.must("kvctl put backends/a 10.0.0.4:8082 --ttl 60s")
             self._wait_for("kvctl balancer ls", "1 of 3 backends active")
-            standby = next(host for host in self._hosts if host is not self._holder("10.0.0.101"))
+            standby = self._cluster.other_host(self._holder("10.0.0.101"))
             with self._traffic(standby, *connect[:3], 50, standby.address) as client:
-                if self._alive(client) != {"8082": 50}:
+                if count_connections(client) != {"8082": 50}:
                     raise Failed("only the registered backend was to get connections")

@@ -1,0 +1,98 @@
+"""The machines of KEEPALIVED.md, with a server and a client: what the service drills start from."""
+
+import contextlib
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+
+from nspawn import Machine, wait_until
+from runbook import Runbook, expect
+
+SETUP = "Two machines and a witness"
+# The address that the section gives to HAProxy.
+WEB = "10.0.0.80"
+
+
+def script(name: str) -> tuple[str, pathlib.Path]:
+    """The command for a Python program in this directory."""
+    return sys.executable, pathlib.Path(__file__).with_name(name)
+
+
+def count_connections(client: "subprocess.Popen[str]") -> dict[str, int]:
+    """How many connections of an echo_traffic.py client work, by backend port."""
+    assert client.stdin and client.stdout
+    print(file=client.stdin, flush=True)
+    counts: dict[str, int] = json.loads(client.stdout.readline() or "{}")
+    print(f"    {sum(counts.values())} connections, by backend: {counts}", flush=True)
+    return counts
+
+
+class ServiceCluster:
+    """`debs` has a directory of Debian packages for each program that a drill installs."""
+
+    def __init__(self, book: Runbook, machines: Sequence[Machine], debs: pathlib.Path) -> None:
+        self.book, self._debs = book, debs
+        self.nodes, self.hosts = machines[:3], machines[:2]
+        self.witness, self.server, self.client = machines[2:]
+
+    def install(self, machine: Machine, program: str) -> None:
+        shutil.copytree(self._debs / program, machine.root / "root" / program)
+        machine.must(f"dpkg --install {program}/*.deb")
+
+    def create(self, haproxy: str = "") -> None:
+        """Runs the documented setup. `haproxy` is added to Debian's configuration of it."""
+        for host in self.hosts:
+            self.install(host, "haproxy")
+            with (host.root / "etc/haproxy/haproxy.cfg").open("a") as configuration:
+                configuration.write(haproxy)
+        expect(self.book.run(SETUP), "two voters tolerate no failure")
+        self.wait_for("kvctl status", "witness")
+
+    def wait_for(self, command: str, text: str) -> None:
+        wait_until(f"'{text}' from {command}", lambda: text in self.witness.run(command).text)
+
+    def wait_for_all_nodes(self) -> None:
+        self.wait_for("kvctl status", "can lose 1 more")
+
+    def hosts_with(self, address: str) -> list[Machine]:
+        running = [host for host in self.hosts if host.is_on]
+        return [host for host in running if f" {address}/" in host.run("ip address").text]
+
+    def holder(self, address: str) -> Machine:
+        found: list[Machine] = []
+
+        def is_held() -> bool:
+            found[:] = self.hosts_with(address)
+            return len(found) == 1
+
+        wait_until(f"one holder of {address}", is_held)
+        return found[0]
+
+    def other_host(self, host: Machine) -> Machine:
+        return next(other for other in self.hosts if other is not host)
+
+    def node_id(self, node: Machine) -> int:
+        return self.nodes.index(node) + 1
+
+    def move(self, address: str, host: Machine) -> None:
+        self.witness.must(f"kvctl address move {address} --to {self.node_id(host)} --timeout 30s")
+        wait_until(f"{address} on {host.name}", lambda: self.hosts_with(address) == [host])
+
+    @contextlib.contextmanager
+    def traffic(self, machine: Machine, *words: object) -> Iterator["subprocess.Popen[str]"]:
+        with machine.in_network(*script("echo_traffic.py"), *words) as process:
+            yield process
+
+    def leader(self) -> Machine:
+        found: list[str] = []
+
+        def is_elected() -> bool:
+            found[:] = re.findall(r"^leader +n(\d)", self.witness.run("kvctl status").text, re.M)
+            return bool(found)
+
+        wait_until("a leader", is_elected)
+        return self.nodes[int(found[0]) - 1]
