@@ -9,12 +9,14 @@ import tempfile
 import time
 from collections.abc import Callable
 
+from backend_drill import BackendDrill
 from fault_drill import FaultDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
 from runbook import PASSWORD, Runbook, expect, rejected
 from service_cluster import ServiceCluster
 from service_drill import ServiceDrill
 from site_drill import SiteDrill
+from throughput_drill import ThroughputDrill
 
 _ADDRESSES = {
     "n1": "0.1", "n2": "0.2", "n3": "0.3", "n4": "0.4", "laptop": "0.50",
@@ -27,6 +29,8 @@ _INSTALL = "apt install ./quoin_*.deb"
 _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "basics": lambda cluster, _: ServiceDrill(cluster).run(),
     "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
+    "backends": lambda cluster, _: BackendDrill(cluster).run(),
+    "throughput": lambda cluster, _: ThroughputDrill(cluster).run(),
 }
 _LONG_DRILLS = ("faults", "backends", "throughput")
 
