@@ -10,6 +10,8 @@ import time
 from collections.abc import Callable
 
 from backend_drill import BackendDrill
+from bird_drill import BirdDrill
+from cloud_drill import CloudDrill
 from fault_drill import FaultDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
 from runbook import PASSWORD, Runbook, expect, rejected
@@ -28,6 +30,8 @@ _INSTALL = "apt install ./quoin_*.deb"
 # Each gets new machines, and the seed.
 _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "basics": lambda cluster, _: ServiceDrill(cluster).run(),
+    "bird": lambda cluster, _: BirdDrill(cluster).run(),
+    "cloud": lambda cluster, _: CloudDrill(cluster).run(),
     "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
     "backends": lambda cluster, _: BackendDrill(cluster).run(),
     "throughput": lambda cluster, _: ThroughputDrill(cluster).run(),
