@@ -14,6 +14,8 @@ from bird_drill import BirdDrill
 from cloud_drill import CloudDrill
 from fault_drill import FaultDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
+from placement_drill import PlacementDrill
+from protocol_drill import ProtocolDrill
 from runbook import PASSWORD, Runbook, expect, rejected
 from service_cluster import ServiceCluster
 from service_drill import ServiceDrill
@@ -30,6 +32,8 @@ _INSTALL = "apt install ./quoin_*.deb"
 # Each gets new machines, and the seed.
 _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "basics": lambda cluster, _: ServiceDrill(cluster).run(),
+    "placement": lambda cluster, _: PlacementDrill(cluster).run(),
+    "protocols": lambda cluster, _: ProtocolDrill(cluster).run(),
     "bird": lambda cluster, _: BirdDrill(cluster).run(),
     "cloud": lambda cluster, _: CloudDrill(cluster).run(),
     "faults": lambda cluster, seed: FaultDrill(cluster, seed).run(),
