@@ -97,7 +97,7 @@ struct FolderTests {
       let notes = certificates.refresh(since: nil, at: now + 151 * Self.day)
       #expect(
         notes == [.ending("this node's certificate", now + 180 * Self.day)]
-          || notes == [.ending("the certificate that clients are shown", now + 180 * Self.day)])
+          || notes == [.ending("the server certificate for clients", now + 180 * Self.day)])
       #expect(certificates.refresh(since: nil, at: now + 152 * Self.day).isEmpty)
     }
   }

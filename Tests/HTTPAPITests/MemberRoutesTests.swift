@@ -82,7 +82,7 @@ struct MemberRoutesTests {
   }
 
   static let bad: [(body: String, word: String)] = [
-    ("", "cannot be read"), ("[]", "cannot be read"), (#"{"ID":4}"#, "cannot be read"),
+    ("", "invalid member"), ("[]", "invalid member"), (#"{"ID":4}"#, "invalid member"),
     (#"{"id":0}"#, "id must be"), (#"{"id":4}"#, "disk must be"),
     (#"{"id":4,"disk":"1f4"}"#, "disk must be"), (#"{"id":4,"disk":"d"}"#, "disk must be"),
     (#"{"id":4,"disk":"d1F4"}"#, "disk must be"), (#"{"id":4,"disk":"d1f4"}"#, "peer must be"),
@@ -90,13 +90,13 @@ struct MemberRoutesTests {
     (#"{"id":4,"disk":"d1f4","peer":"host:0"}"#, "peer must be"),
     (#"{"id":4,"disk":"d1f4","peer":"::1:7380"}"#, "peer must be"),
     (#"{"id":4,"disk":"d1f4","peer":"a b:7380"}"#, "peer must be"),
-    (#"{"id":4,"disk":"d1f4","peer":"0.0.0.0:7380"}"#, "can dial"),
+    (#"{"id":4,"disk":"d1f4","peer":"0.0.0.0:7380"}"#, "can reach"),
     (#"{"id":4,"disk":"d1f4","peer":"[::1]:7380","client":"x:99999"}"#, "client must be"),
     (
       #"{"id":4,"disk":"d1f4","peer":"h:1","client":"h:2","learner":true,"replace":2}"#,
       "learner or replace"
     ),
-    (#"{"id":4,"disk":"d1f4","peer":"h:1","client":"h:2","replace":4}"#, "own id"),
+    (#"{"id":4,"disk":"d1f4","peer":"h:1","client":"h:2","replace":4}"#, "cannot replace itself"),
   ]
 
   @Test("a body that names no member is refused, and says what is wrong", arguments: bad)

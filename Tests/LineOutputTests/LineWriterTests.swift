@@ -68,7 +68,7 @@ struct LineWriterTests {
     let kept = before.dropLast()
     #expect(kept.map { "\($0)\n" } == (0..<kept.count).map(Self.line))
     #expect(kept.reduce(0) { $0 + $1.utf8.count + 1 } <= 2 * Limits.queueBytes + (1 << 16))
-    let notice = "test: \(count - kept.count) lines are missing here"
+    let notice = "test: \(count - kept.count) log lines were dropped"
     #expect(before.last?.hasPrefix(notice) == true, "\(before.last ?? "")")
     #expect(after == ["afterwards"])
   }
@@ -77,7 +77,7 @@ struct LineWriterTests {
   func longLine() throws {
     let scene = try Scene()
     scene.lines.write(String(repeating: "x", count: Limits.queueBytes) + "\n")
-    #expect(scene.read(until: "test: ").first?.hasPrefix("test: 1 lines are missing") == true)
+    #expect(scene.read(until: "test: ").first?.hasPrefix("test: 1 log lines were dropped") == true)
     scene.lines.write("afterwards\n")
     #expect(scene.read(until: "afterwards") == ["afterwards"])
   }

@@ -111,11 +111,11 @@ struct ConfigurationTests {
       (["--listen-client", ":7381"], "expected host:port"),
       (["--listen-peer", "127.0.0.1:0"], "listen.peer"),
       (["--listen-peer", "127.0.0.1:65536"], "listen.peer"),
-      (["--vip-address", "10.0.0.1:7379"], "an address of the loopback range"),
+      (["--vip-address", "10.0.0.1:7379"], "a single loopback address"),
       (["--vip-mode", "cloud"], "loopback, interface, command or none"),
       (["--profile", "warp"], "lan, lan-fast or wan"), (["--log-level", "loud"], "log.level"),
       (["--log-format", "xml"], "text or json"),
-      (["--reads-lease", "maybe"], "reads.lease: \"maybe\" is not usable; expected on or off"),
+      (["--reads-lease", "maybe"], "reads.lease: \"maybe\" is invalid; expected on or off"),
     ])
   func unusable(_ flags: [String], _ says: String) {
     #expect(fault(Self.whole, flags).contains(says))
@@ -166,7 +166,7 @@ struct ConfigurationTests {
     #expect(try load(one).virtualAddress.text == "127.0.0.100:7379")
     let two = Self.whole.replacingOccurrences(
       of: "address: \"127.0.0.100:7379\"", with: "address: [\"127.0.0.1:1\", \"127.0.0.2:1\"]")
-    #expect(fault(two).contains("an address of the loopback range alone"))
+    #expect(fault(two).contains("a single loopback address"))
   }
 
   @Test(

@@ -88,16 +88,16 @@ struct VirtualAddressTests {
   @Test(
     "what cannot be is refused with what would be",
     arguments: [
-      (["--vip-address", "10.77.0.100/24"], "/32: an address alone, not a network"),
-      (["--vip-address", "fd77::1/64"], "/128: an address alone"),
+      (["--vip-address", "10.77.0.100/24"], "/32: a single address, not a network"),
+      (["--vip-address", "fd77::1/64"], "/128: a single address"),
       (["--vip-address", "10.77.0.100:7379"], "such as 10.77.0.100/32"),
-      (["--vip-address", "10.77.0.100,fd77::1/64"], "/128: an address alone"),
+      (["--vip-address", "10.77.0.100,fd77::1/64"], "/128: a single address"),
       (["--vip-address", "10.77.0.100,10.77.0.100"], "each address once"),
       (["--vip-address", "127.0.0.1/32"], "an address that other hosts can reach"),
       (["--vip-address", "224.0.0.18/32"], "an address that other hosts can reach"),
       (["--vip-address", "0.0.0.0/32"], "an address that other hosts can reach"),
       (["--vip-address", "10.77.0.100", "--vip-port", "0"], "a port from 1"),
-      (["--vip-address", "10.77.0.11"], "is the cluster's: name this node's own"),
+      (["--vip-address", "10.77.0.11"], "is the VIP: use this node's own"),
     ])
   func unusable(_ words: [String], _ says: String) {
     #expect(fault(Self.interface + words).contains(says))
@@ -119,7 +119,7 @@ struct VirtualAddressTests {
     let words = Self.interface + ["--vip-address", "10.77.0.100"]
     #expect(
       fault(words, client: "0.0.0.0:7379")
-        .contains("listen.client and vip.address do not go together"))
+        .contains("listen.client and vip.address conflict"))
     #expect(fault(words + ["--vip-port", "80"], client: "[::]:7379") == "nothing")
   }
 

@@ -231,4 +231,16 @@ struct CallOutcomeTests {
     }
     #expect(reply.id == 77 && error.code == .badRequest && error.outcome == .notApplied)
   }
+
+  @Test("a transfer whose short timeout expires during an election does not blame the quorum")
+  func shortTransfer() {
+    var trio = Trio()
+    trio.isolate(1)
+    let short = trio.call(1, .transferLeadership(to: nil), timeout: 1)
+    let long = trio.call(1, .transferLeadership(to: nil), timeout: 5000)
+    trio.pass(.seconds(6))
+    #expect(trio.error(1, short)?.code == .noQuorum)
+    #expect(trio.error(1, short)?.message.contains("allow more time") == true)
+    #expect(trio.error(1, long)?.message.contains("majority") == true)
+  }
 }

@@ -94,7 +94,8 @@ struct FormatTests {
     #expect(
       throws: LogFault.damaged(
         Damage(
-          path: "identity", offset: 0, finding: "the file is missing beside a node's data"))
+          path: "identity", offset: 0,
+          finding: "the file is missing, although the directory holds a node's data"))
     ) { _ = try Sample.open(disk) }
   }
 

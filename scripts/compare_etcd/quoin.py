@@ -113,7 +113,7 @@ class Quoin(Cluster):
         return self.ask(number, "POST", "/v1/compact", body) is not None
 
     def addresses_given_up(self):
-        return sum(node.output().count("gives the address") for node in self.nodes)
+        return sum(node.output().count("releasing the VIP") for node in self.nodes)
 
     def lease_reads(self):
         page = self.ask(self.leader(), "GET", "/metrics")

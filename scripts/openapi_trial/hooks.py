@@ -23,14 +23,14 @@ WAIT_MS = 100
 # Rules that a schema cannot express. A valid request may get 400 with one of these messages.
 SEMANTIC_ERRORS = [
     # Combinations of parameters or fields.
-    r"^give |^say which |^name the keys by |^keys that are named |^this would delete every key",
-    r"^after waits for |^ttl gives the key a lease |^start must lie before end|each once,",
-    r"^a key has at least one byte|^a comparison (needs|has one)|^value goes with one slot",
-    r"^an address with the policy follow|^interval is 50ms at least|^a new disk under",
-    r"^a session is changed with If-Match|^If-None-Match is neither|^that range of keys is empty",
+    r"^give |^name the keys by |^key can be combined |^this would delete every key",
+    r"^(after|ttl) cannot be combined |^start must sort before end|each once,",
+    r"^(a )?key must not be empty|^a comparison (needs|must have)|^value cannot be combined",
+    r"^an address with the policy follow|^interval must be at least|^a member cannot replace",
+    r"^the only precondition that|^If-None-Match must be|^that range of keys is empty",
     # The values of durations, addresses and opaque strings.
-    r"ttl (of a second|must be at least)|a time (such as|up to a day)|^a put needs a key",
-    r"^address must be one|^(peer|client) must be|expected a check of the node|the cursor",
+    r"ttl (of|must be) at least|a (time|duration) (such as|up to a day)|^a put needs a key",
+    r"^address must be a unicast|^(peer|client) must be|expected a check of the node|cursor",
     # The cluster's state.
     r"^node \d+ (is|listens)|revision does not exist yet|does not support level",
     r"^the join token|^the update is not signed|maximum number of members|^the user root ",

@@ -97,3 +97,17 @@ public struct ByteReader: Sendable {
     }
   }
 }
+
+extension DecodingFault: CustomStringConvertible {
+  /// The cause, for an error message.
+  public var description: String {
+    switch self {
+    case .truncated(let needed, let available):
+      "truncated data: \(needed) bytes expected, \(available) left"
+    case .tooLong(let length, let limit): "length \(length) exceeds the limit of \(limit)"
+    case .unknown(let what, let value): "unknown \(what) (\(value))"
+    case .inconsistent(let what): "inconsistent data: \(what)"
+    case .trailing(let count): "\(count) unexpected bytes at the end"
+    }
+  }
+}

@@ -137,3 +137,13 @@ public enum LZ4 {
     return raw
   }
 }
+
+extension LZ4.Fault: CustomStringConvertible {
+  /// The cause, for an error message.
+  public var description: String {
+    switch self {
+    case .tooLong(let length, let limit): "length \(length) exceeds the limit of \(limit)"
+    case .damaged: "corrupt LZ4 data"
+    }
+  }
+}

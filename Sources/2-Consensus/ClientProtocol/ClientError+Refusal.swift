@@ -13,11 +13,15 @@ extension ClientError {
       case .staleSequence(let last):
         (.badRequest, "the session has used sequence \(last) already; use a higher one")
       case .answerForgotten(let revision):
-        (.badRequest, "done before, at revision \(revision.number); its answer was not kept")
+        (
+          .badRequest,
+          "the request was already applied at revision \(revision.number), but its response was "
+            + "not kept"
+        )
       case .tooManySessions(let limit):
         (.overloaded, "there are \(limit) sessions already; try again when some have expired")
       case .answerTooLong(let limit):
-        (.tooLarge, "the answer would exceed \(limit) bytes; ask for less")
+        (.tooLarge, "the response would exceed \(limit) bytes; use a smaller range or a limit")
       case .comparesTooMuch(let limit):
         (
           .tooLarge,
@@ -27,28 +31,32 @@ extension ClientError {
       case .leaseNotFound(let lease):
         (.leaseNotFound, "the lease \(lease.number) does not exist; grant one first")
       case .lockLost:
-        (.lockLost, "the lock that this write relies on is held by nobody, or by somebody else")
-      case .leaseExists(let lease): (.leaseExists, "there is a lease \(lease.number) already")
+        (
+          .lockLost,
+          "the fencing token is stale: the lock was released or has another holder; acquire it "
+            + "again"
+        )
+      case .leaseExists(let lease): (.leaseExists, "lease \(lease.number) already exists")
       case .tooManyLeases(let limit):
         (.overloaded, "the lease quota (at most \(limit)) is used up; revoke some, or retry later")
-      case .notANumber: (.notANumber, "the key's value is no whole number; nothing was added")
+      case .notANumber: (.notANumber, "the key's value is not an integer; nothing was added")
       case .numberTooLarge: (.notANumber, "the sum does not fit into 64 bits; nothing was added")
       case .keyReused:
         (
           .operationDiffers,
-          "this Idempotency-Key named another write; use a new one for each write"
+          "this Idempotency-Key was used for another write; use a new one for each write"
         )
       case .settled:
-        (.settled, "this write was settled as not done, and is not done any more; send it anew")
+        (.settled, "this Idempotency-Key was settled as not applied; retry with a new one")
       case .tooManyOperations(let wait):
         (
           .overloaded,
-          "no room for another Idempotency-Key; the oldest is forgotten in \(wait / 1000 + 1) s"
+          "too many Idempotency-Keys are stored; the oldest expires in \(wait / 1000 + 1) s"
         )
       case .serviceNotFound: (.notFound, "there is no such address: see `kvctl address ls`")
       case .serviceConflict: (.badRequest, Self.serviceConflict)
       case .tooManyServices(let limit):
-        (.badRequest, "there are \(limit) addresses already: remove one first")
+        (.badRequest, "the limit of \(limit) service addresses is reached: remove one first")
       case .notSignedIn:
         (.unauthenticated, "authentication is required; use `kvctl login` or `curl -u NAME`")
       case .signInAgain:

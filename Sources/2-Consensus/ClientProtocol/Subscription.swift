@@ -48,7 +48,7 @@ private final class NoSubscription: Subscription {
     subscriber?.hear(
       .end(
         ClientError(
-          .starting, "this node cannot be followed now; ask another, or again later",
+          .starting, "this node cannot serve the stream now; use another node, or retry later",
           outcome: .notApplied, retryable: true)))
   }
 

@@ -68,3 +68,24 @@ package enum GuardLoss: Hashable, Sendable {
   /// The lease ended without a renewal.
   case expired
 }
+
+extension GuardRefusal: CustomStringConvertible {
+  package var description: String {
+    switch self {
+    case .staleTerm(let known): "term \(known.number) has already claimed the address"
+    case .late: "the lease had already expired"
+    case .conflict(let host): "address conflict with \(host); remove the address from that host"
+    case .unavailable(let reason): reason
+    }
+  }
+}
+
+extension GuardLoss: CustomStringConvertible {
+  package var description: String {
+    switch self {
+    case .carrier: "the link is down"
+    case .deleted: "another program removed the address or its nftables fence"
+    case .expired: "its lease expired before it was renewed"
+    }
+  }
+}

@@ -75,16 +75,17 @@ extension Handshake.Refusal: CustomStringConvertible {
     case .otherEpoch(let cluster):
       "it belongs to epoch \(cluster.epoch) of this cluster (epoch ID \(cluster.epochID)): the "
         + "nodes of the epoch that was given up must be wiped and added again"
-    case .wrongNode(let node): "node \(node) answers there: check the peer addresses"
+    case .wrongNode(let node): "node \(node) listens at that address: check the peer addresses"
     case .duplicateNode(let node):
       "two processes say they are node \(node): stop the one that runs on a copied disk or a "
         + "cloned machine, and give it an id and an empty directory of its own"
     case .unknownLevel(let levels):
-      "the cluster is on \(levels.lowerBound), which the program on one end does not know: "
-        + "start the newer program there"
+      "the cluster is on \(levels.lowerBound), which one of the two binaries does not support: "
+        + "upgrade the older node"
     case .unknownMember(let node): "\(node) is not a member: it was removed or never added"
     case .replacedDisk(let disk):
-      "the cluster trusts disk \(disk) under this node id, until its leader has taken this one in"
+      "the cluster expects disk \(disk) for this node ID; waiting for the leader to admit the new "
+        + "disk"
     }
   }
 }

@@ -58,3 +58,15 @@ package enum AddressLoss: Hashable, Sendable {
   /// The lease ended before it was renewed.
   case expired
 }
+
+extension AddressLoss: CustomStringConvertible {
+  package var description: String {
+    switch self {
+    case .carrier: "the link is down"
+    case .deleted: "another program removed it from the interface"
+    case .conflict(let host): "address conflict with \(host); remove the address from that host"
+    case .guardGone: "vipguard has exited"
+    case .expired: "its lease expired before it was renewed"
+    }
+  }
+}

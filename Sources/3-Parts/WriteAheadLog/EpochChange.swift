@@ -103,7 +103,9 @@ public struct EpochChange<Files: FileSystem> {
       throw .damaged(
         Damage(
           path: prepared, offset: 0, finding: "the new data has no snapshot",
-          remedy: "move the identity in \(aside) back, and the other files in it, and begin anew"))
+          remedy:
+            "move the identity in \(aside) back, and the other files in it, and run the recovery "
+            + "again"))
     }
     return try SnapshotReader(files, path: place + SnapshotFormat.path(position)).descriptor
   }

@@ -33,13 +33,13 @@ extension LogFault: CustomStringConvertible {
   public var description: String {
     switch self {
     case .poisoned(let fault):
-      "the log failed (\(fault)) and takes nothing more; restart the node"
+      "the write-ahead log failed (\(fault)) and accepts no more writes; restart the node"
     case .diskFull(let path):
-      "the disk is full (\(path)): writes are refused until space returns"
+      "the disk is full (\(path)): writes are rejected until space is freed"
     case .damaged(let damage): "\(damage)"
     case .unsupportedVersion(let path, let found, let supported):
-      "\(path) has format version \(found), this program knows \(supported): "
-        + "run the version that wrote it"
+      "\(path) has format version \(found), but this binary supports \(supported): run the "
+        + "version that wrote it"
     case .foreign(let path, let found, let expected):
       "\(path) belongs to \(found), not to \(expected)"
     case .alreadyFormatted(let found):
@@ -69,7 +69,8 @@ public struct Damage: Hashable, Sendable, CustomStringConvertible {
 
   /// The remedy that always works while a majority is healthy.
   public static let rejoin =
-    "while the others have a majority, empty the data directory and start the node: it is filled"
+    "if the other nodes have a quorum, empty the data directory and start the node to "
+    + "resynchronize it"
 
   public var description: String { "\(path) at byte \(offset): \(finding); \(remedy)" }
 }

@@ -48,7 +48,7 @@ public struct LogInspection<Files: FileSystem> {
           Damage(
             path: reader.path, offset: lost,
             finding: "one of the header's two copies is damaged",
-            remedy: "the next start writes it anew")))
+            remedy: "the next start rewrites it")))
     }
   }
 
@@ -93,7 +93,7 @@ public struct LogInspection<Files: FileSystem> {
       throw .damaged(
         Damage(
           path: reader.path, offset: scanner.position,
-          finding: "no record can be read here, but byte \(proof) proves that one was durable"))
+          finding: "unreadable record, although byte \(proof) shows that it had been synced"))
     }
     if isLast, try scanner.hasTraces() {
       visit(.tornTail(path: reader.path, offset: scanner.position))

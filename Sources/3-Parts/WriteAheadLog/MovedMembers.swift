@@ -34,9 +34,10 @@ public struct MovedMembers: Hashable, Sendable {
         throw .damaged(
           Damage(
             path: OnDiskFormat.addressFile, offset: 0,
-            finding: "line \(number + 1) is no member: ID PEER CLIENT, as 1 10.0.0.1:7380 "
+            finding:
+              "line \(number + 1) is invalid: expected ID PEER CLIENT, such as 1 10.0.0.1:7380 "
               + "10.0.0.1:7379",
-            remedy: "write the file anew with kvctl recover address, or remove it"))
+            remedy: "rewrite the file with kvctl recover address, or remove it"))
       }
       places.append(
         MemberPlace(

@@ -192,8 +192,8 @@ struct OpenedLog<Files: FileSystem> {
     } catch {
       throw .damaged(
         Damage(
-          path: path, offset: identity.offset, finding: "record of this version: \(error)",
-          remedy: "run the version of the program that wrote it"))
+          path: path, offset: identity.offset, finding: "unsupported record: \(error)",
+          remedy: "run the version that wrote it"))
     }
     // When a record replaces entries that were skipped, those are needed after all.
     isMisread = identity.kind == .append && replay.hasPassed(identity.first)
@@ -210,7 +210,7 @@ struct OpenedLog<Files: FileSystem> {
     _ notes: inout [RecoveryNote]
   ) throws(LogFault) {
     if let proof = try scanner.evidenceOfDurability() {
-      throw Self.gap(scanner, "the record at byte \(proof) proves that one was durable here")
+      throw Self.gap(scanner, "the record at byte \(proof) shows that it had been synced")
     }
     if try scanner.hasTraces() {
       notes.append(.tornTailCut(path: reader.path, offset: scanner.position))
@@ -247,6 +247,6 @@ struct OpenedLog<Files: FileSystem> {
     .damaged(
       Damage(
         path: scanner.path, offset: scanner.position,
-        finding: "no record can be read here, but \(why)"))
+        finding: "unreadable record, although \(why)"))
   }
 }

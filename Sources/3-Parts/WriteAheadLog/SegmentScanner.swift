@@ -138,7 +138,7 @@ struct SegmentScanner {
     } catch {
       guard case .unknown("record version", let version) = error else {
         throw .damaged(
-          Damage(path: path, offset: offset, finding: "record written wrongly: \(error)"))
+          Damage(path: path, offset: offset, finding: "malformed record: \(error)"))
       }
       throw .unsupportedVersion(
         path: path, found: Int(clamping: version), supported: OnDiskFormat.version)

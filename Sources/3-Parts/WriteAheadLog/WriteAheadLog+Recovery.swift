@@ -116,7 +116,7 @@ extension WriteAheadLog {
     throw .damaged(
       Damage(
         path: OnDiskFormat.identityFile, offset: 0,
-        finding: "the file is missing beside a node's data"))
+        finding: "the file is missing, although the directory holds a node's data"))
   }
 
   private enum Join: Equatable {

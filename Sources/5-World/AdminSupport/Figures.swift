@@ -44,6 +44,15 @@ package enum Figures {
     return "\(fixed(seconds, seconds < 10 ? 1 : 0)) s"
   }
 
+  /// A duration in its two largest units: `45s`, `12m5s`, `3h20m` or `41d7h`.
+  package static func age(milliseconds: UInt64) -> String {
+    let seconds = milliseconds / 1000
+    if seconds >= 86_400 { return "\(seconds / 86_400)d\(seconds / 3600 % 24)h" }
+    if seconds >= 3600 { return "\(seconds / 3600)h\(seconds / 60 % 60)m" }
+    if seconds >= 60 { return "\(seconds / 60)m\(seconds % 60)s" }
+    return "\(seconds)s"
+  }
+
   /// A latency in nanoseconds: µs below a millisecond, seconds from one on.
   package static func latency(_ nanoseconds: UInt64) -> String {
     let value = Double(nanoseconds)

@@ -14,7 +14,7 @@ package struct Authority: Sendable {
 
   init(_ certificate: Certificate, key: P256.Signing.PrivateKey) throws(CertificateFault) {
     guard certificate.publicKey == Certificate.PublicKey(key.publicKey) else {
-      throw CertificateFault("the authority's key and its certificate do not belong together")
+      throw CertificateFault("the CA's key does not match its certificate")
     }
     self.certificate = certificate
     self.key = key
@@ -24,7 +24,7 @@ package struct Authority: Sendable {
   package init(at now: Date) throws(CertificateFault) {
     let key = P256.Signing.PrivateKey()
     self.key = key
-    certificate = try CertificateFault.naming("cannot make an authority") {
+    certificate = try CertificateFault.naming("cannot create a CA") {
       let name = try DistinguishedName {
         OrganizationName("quoin")
         CommonName("cluster authority \(Self.word())")
@@ -100,7 +100,7 @@ package struct Authority: Sendable {
 extension Certificate {
   var derBytes: [UInt8] {
     get throws(CertificateFault) {
-      try CertificateFault.naming("a certificate cannot be written") {
+      try CertificateFault.naming("cannot encode a certificate") {
         var serializer = DER.Serializer()
         try serializer.serialize(self)
         return serializer.serializedBytes

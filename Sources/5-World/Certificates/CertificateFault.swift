@@ -6,12 +6,13 @@ package struct CertificateFault: Error, Hashable, Sendable, CustomStringConverti
 
   static let mismatch = CertificateFault("the key does not belong to the certificate")
 
-  /// Runs `body`; what it throws is said to be about `what`.
+  /// Runs `body`, and reports its failure as `what`. The errors of the ASN.1 and TLS libraries are
+  /// left out, because they describe only those libraries' internals.
   static func naming<Result>(
     _ what: String, _ body: () throws -> Result
   ) throws(CertificateFault) -> Result {
     do { return try body() } catch let fault as CertificateFault { throw fault } catch {
-      throw CertificateFault("\(what): \(error)")
+      throw CertificateFault(what)
     }
   }
 }

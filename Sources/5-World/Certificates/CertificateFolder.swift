@@ -43,13 +43,15 @@ package struct CertificateFolder: Hashable, Sendable {
   /// The authority with its key; nil where the key is not kept.
   package func authority() throws(CertificateFault) -> Authority? {
     guard let key = try SecretFile.read(authorityKeyFile, isSecret: true) else { return nil }
-    let own = try CertificateFault.naming(authorityKeyFile) {
+    let own = try CertificateFault.naming("\(authorityKeyFile) is not a P-256 key in PEM format") {
       try P256.Signing.PrivateKey(pemRepresentation: key)
     }
     let known = try trusted()
     guard
       let certificate = known.first(where: { $0.publicKey == Certificate.PublicKey(own.publicKey) })
-    else { throw CertificateFault("\(authorityKeyFile) fits no certificate in \(authorityFile)") }
+    else {
+      throw CertificateFault("\(authorityKeyFile) matches no certificate in \(authorityFile)")
+    }
     return try Authority(certificate, key: own)
   }
 
@@ -96,7 +98,7 @@ extension Authority {
   /// As `CertificateFolder.handedOn` gave it.
   package init(certificate: String, key: String) throws(CertificateFault) {
     guard let first = try KeyedCertificate.certificates(certificate).first else {
-      throw CertificateFault("there is no certificate of an authority")
+      throw CertificateFault("there is no CA certificate")
     }
     let own = try CertificateFault.naming("the CA's key must be ECDSA P-256") {
       try P256.Signing.PrivateKey(

@@ -22,7 +22,7 @@ package struct KeyedCertificate: Sendable {
   init(chain: String, key: String) throws(CertificateFault) {
     self.chain = try Self.certificates(chain)
     guard !self.chain.isEmpty else {
-      throw CertificateFault("there is no certificate in it, only other text")
+      throw CertificateFault("it contains no PEM certificate")
     }
     let document = try Self.privateKey(in: key)
     let own = try CertificateFault.naming("its key is not RSA, ECDSA or Ed25519") {
@@ -46,7 +46,7 @@ package struct KeyedCertificate: Sendable {
   }
 
   static func certificates(_ text: String) throws(CertificateFault) -> [Certificate] {
-    try CertificateFault.naming("it is no certificate in PEM") {
+    try CertificateFault.naming("it is not a valid PEM certificate") {
       try PEMDocument.parseMultiple(pemString: text).filter { $0.discriminator == "CERTIFICATE" }
         .map { try Certificate(pemDocument: $0) }
     }
@@ -67,7 +67,7 @@ package struct KeyedCertificate: Sendable {
   package var keyText: String { keyPEM }
 
   static func text(_ certificates: [Certificate]) throws(CertificateFault) -> String {
-    try CertificateFault.naming("a certificate cannot be written") {
+    try CertificateFault.naming("cannot encode a certificate") {
       try certificates.map { try $0.serializeAsPEM().pemString + "\n" }.joined()
     }
   }

@@ -39,8 +39,8 @@ package final class NodeCertificates: Sendable {
     let contents = try TLSContents(wishes)
     guard contents.soonestEnd > now else {
       throw CertificateFault(
-        "the certificate for clients (\(wishes.files?.certificate ?? wishes.folder.path)) is not "
-          + "valid any more: replace it")
+        "the certificate for clients (\(wishes.files?.certificate ?? wishes.folder.path)) has "
+          + "expired: replace it")
     }
     state = Mutex(
       State(contents: contents, contexts: try TLSContexts(contents, asking: wishes.asking)))
@@ -114,7 +114,7 @@ package final class NodeCertificates: Sendable {
     guard let authority = try wishes.folder.authority() else {
       guard old != nil else {
         throw CertificateFault(
-          "\(wishes.folder.path) holds neither a certificate for this node nor the authority's key")
+          "\(wishes.folder.path) holds neither a certificate for this node nor the CA's key")
       }
       return nil
     }
@@ -162,7 +162,7 @@ package final class NodeCertificates: Sendable {
 
   private func members() throws(CertificateFault) -> TLSContexts.Members {
     guard let members = state.withLock(\.contexts.members) else {
-      throw CertificateFault("the cluster has no authority")
+      throw CertificateFault("the cluster has no CA")
     }
     return members
   }

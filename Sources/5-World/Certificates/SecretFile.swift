@@ -14,7 +14,7 @@ package enum SecretFile {
     var status = stat()
     guard fstat(file, &status) == 0 else { throw failure("cannot read \(path)") }
     guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Limits.fileBytes else {
-      throw CertificateFault("\(path) is no file of keys or certificates")
+      throw CertificateFault("\(path) is not a key or certificate file")
     }
     guard !isSecret || isPrivate(status) else {
       let mode = String(status.st_mode & 0o777, radix: 8)
@@ -63,7 +63,7 @@ package enum SecretFile {
   /// Makes a directory that its owner alone may enter.
   package static func makeDirectory(_ path: String) throws(CertificateFault) {
     if mkdir(path, 0o700) != 0 {
-      guard errno == EEXIST else { throw failure("cannot make \(path)") }
+      guard errno == EEXIST else { throw failure("cannot create \(path)") }
       return
     }
     let file = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)

@@ -48,9 +48,9 @@ struct TLSContents: Equatable, Sendable {
 
   /// What stops being valid before then.
   func ending(before date: Date) -> (String, Date)? {
-    if shown.end < date { return ("the certificate that clients are shown", shown.end) }
+    if shown.end < date { return ("the server certificate for clients", shown.end) }
     if let node, node.end < date { return ("this node's certificate", node.end) }
-    return authorityEnd < date ? ("the cluster's authority", authorityEnd) : nil
+    return authorityEnd < date ? ("the cluster's CA certificate", authorityEnd) : nil
   }
 }
 

@@ -17,7 +17,10 @@ struct TLSContexts: Sendable {
 
   init(_ contents: TLSContents, asking: TLSWishes.Asking) throws(CertificateFault) {
     let own = contents.shown == contents.node && asking == .optional ? nil : contents.node
-    (clients, administrators, members) = try CertificateFault.naming("TLS cannot be set up") {
+    (clients, administrators, members) = try CertificateFault.naming(
+      "cannot load the certificates and keys; check the files in tls.certificate, tls.key and "
+        + "tls.users"
+    ) {
       (
         try Self.clients(contents, showing: contents.shown, asking),
         try own.map { try Self.clients(contents, showing: $0, .optional) },

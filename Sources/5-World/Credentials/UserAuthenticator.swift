@@ -197,7 +197,8 @@ extension ClientError {
       + "permissions; log in again")
   fileprivate static let unknownCertificate = denial(
     "the certificate names no user of this cluster")
-  fileprivate static let badPassword = badRequest("a password has 1 to \(Limits.password) bytes")
+  fileprivate static let badPassword = badRequest(
+    "a password must have 1 to \(Limits.password) bytes")
 
   private static func denial(_ message: String) -> ClientError {
     ClientError(.unauthenticated, message, outcome: .notApplied, retryable: false)

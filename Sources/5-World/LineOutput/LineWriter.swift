@@ -22,7 +22,7 @@ package final class LineWriter: TextOutputStream, Sendable {
 
     mutating func closeGap(of program: String) {
       guard missing > 0 else { return }
-      let words = "lines are missing here: nobody took those before them in time"
+      let words = "log lines were dropped, because the log's reader was too slow"
       bytes.append(contentsOf: "\(program): \(missing) \(words)\n".utf8)
       missing = 0
     }

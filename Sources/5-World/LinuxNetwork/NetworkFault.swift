@@ -1,3 +1,5 @@
+internal import Glibc
+
 /// Why the kernel's network could not be asked, or said no.
 package enum NetworkFault: Error, Hashable, Sendable {
   /// No interface of this name: see `ip link`.
@@ -18,4 +20,18 @@ package enum NetworkFault: Error, Hashable, Sendable {
   /// The kernel's answer is not what its header promises, or did not come: treat the state as
   /// unknown and undo.
   case unreadable(operation: String)
+}
+
+extension NetworkFault: CustomStringConvertible {
+  package var description: String {
+    switch self {
+    case .noSuchInterface(let name): "interface \(name) does not exist; see ip link"
+    case .notEthernet(let name): "\(name) is not an Ethernet interface"
+    case .notPermitted(let operation): "\(operation): permission denied; run as root"
+    case .unsupported(let what): "this kernel cannot \(what)"
+    case .addressTaken(let interface): "the address is already configured on interface \(interface)"
+    case .refused(let operation, let code): "\(operation): \(String(cString: strerror(code)))"
+    case .unreadable(let operation): "\(operation): invalid response from the kernel"
+    }
+  }
 }

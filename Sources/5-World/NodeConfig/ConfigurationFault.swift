@@ -13,21 +13,21 @@ package enum ConfigurationFault: Error, CustomStringConvertible {
   package var description: String {
     switch self {
     case .unknownFlag(let flag):
-      "\(flag) is no option of kvnode; the options are --config, "
+      "unknown option \(flag); the options are --config, "
         + ConfigurationKey.allCases.map(\.flag).joined(separator: ", ")
     case .missingValue(let flag): "\(flag) needs a value"
     case .repeated(let flag): "\(flag) is given twice: give it once"
     case .several(let key, let file): "\(file): \(key) is a list: give it one value"
-    case .unreadable(let file, let reason): "the file \(file) cannot be used: \(reason)"
+    case .unreadable(let file, let reason): "cannot load \(file): \(reason)"
     case .unknownKey(let key, let file):
-      "\(file): \(key) is no key of kvnode; the keys are "
+      "\(file): unknown key \(key); the keys are "
         + ConfigurationKey.allCases.map(\.rawValue).joined(separator: ", ")
     case .missing(let key):
       "\(key.rawValue) is not set: give it in the file, as \(key.flag) or as \(key.variable)"
     case .unusable(let key, let value, let expected):
-      "\(key.rawValue): \"\(value)\" is not usable; expected \(expected)"
+      "\(key.rawValue): \"\(value)\" is invalid; expected \(expected)"
     case .contradiction(let one, let other, let why):
-      "\(one.rawValue) and \(other.rawValue) do not go together: \(why)"
+      "\(one.rawValue) and \(other.rawValue) conflict: \(why)"
     }
   }
 }

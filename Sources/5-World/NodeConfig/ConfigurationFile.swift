@@ -19,7 +19,7 @@ package struct ConfigurationFile {
       defer { try? handle.close() }
       bytes = try handle.read(upToCount: Limits.fileBytes + 1) ?? Data()
     } catch {
-      throw .unreadable(file: path, reason: "it does not exist, or may not be read")
+      throw .unreadable(file: path, reason: Self.whyUnreadable(path))
     }
     guard bytes.count <= Limits.fileBytes else {
       throw .unreadable(file: path, reason: "it is longer than \(Limits.fileBytes) bytes")
@@ -28,13 +28,27 @@ package struct ConfigurationFile {
     try self.init(text: String(decoding: content, as: UTF8.self), path: path)
   }
 
+  private static func whyUnreadable(_ path: String) -> String {
+    guard access(path, R_OK) != 0 else { return "it is not a regular file" }
+    return errno == EACCES ? "permission denied; run as its owner, or as root" : "it does not exist"
+  }
+
+  private static func syntaxProblem(_ error: any Error) -> String {
+    switch error as? YamlError {
+    case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
+      .composer(_, let problem, let mark, _):
+      "invalid YAML at line \(mark.line), column \(mark.column): \(problem)"
+    default: "invalid YAML: \(error)"
+    }
+  }
+
   /// - Parameter path: names the file in errors.
   package init(text: String, path: String = name) throws(ConfigurationFault) {
     let document: Yams.Node?
     do {
       document = try Yams.compose(yaml: text)
     } catch {
-      throw .unreadable(file: path, reason: "\(error)")
+      throw .unreadable(file: path, reason: Self.syntaxProblem(error))
     }
     guard let root = document?.mapping else {
       throw .unreadable(file: path, reason: "it holds no keys; see docs/reference/CONFIGURATION.md")

@@ -44,9 +44,10 @@ struct OwnSnapshots<Files: FileSystem & Sendable>: Sendable {
       let writer = try SnapshotWriter(files, descriptor, isAlone: true)
       let file = try write(view, by: writer, rest: { _ in }, until: { BootClock.now() >= end })
       let index = descriptor.position.index.number
-      log.info(file == nil ? "gives up its last snapshot" : "wrote its last snapshot, at \(index)")
+      log.info(
+        file == nil ? "abandoned the shutdown snapshot" : "wrote the shutdown snapshot at \(index)")
     } catch {
-      log.error("could not write the last snapshot: \(error)")
+      log.error("could not write the shutdown snapshot: \(error)")
     }
   }
 

@@ -165,7 +165,9 @@ where Files: Sendable {
   private static func words(_ membership: Membership) -> String {
     let list = { (nodes: [NodeID]) in nodes.map { "\($0.number)" }.joined(separator: ", ") }
     var words = "voters \(list(membership.voters))"
-    if let outgoing = membership.outgoing { words += ", together with \(list(outgoing))" }
+    if let outgoing = membership.outgoing {
+      words += " (joint consensus; previous voters \(list(outgoing)))"
+    }
     let learners = membership.learners
     return learners.isEmpty ? words : words + "; learners \(list(learners))"
   }
@@ -174,51 +176,53 @@ where Files: Sendable {
     switch event {
     case .leading(let term): log.notice("leads term \(term.number)")
     case .following(let leader, let term):
-      log.notice("follows node \(leader.number) in term \(term.number)")
-    case .campaigning(let term): log.notice("stands for election in term \(term.number)")
-    case .leaderless(let term): log.info("knows no leader in term \(term.number)")
+      log.notice("following node \(leader.number) in term \(term.number)")
+    case .campaigning(let term): log.notice("starting an election in term \(term.number)")
+    case .leaderless(let term): log.info("no leader known in term \(term.number)")
     case .wroteSnapshot(let position, let bytes):
       log.info("wrote a snapshot of \(bytes) bytes at index \(position.index.number)")
     case .installedSnapshot(let position):
-      log.notice("continues from the leader's snapshot at index \(position.index.number)")
+      log.notice("installed the leader's snapshot at index \(position.index.number)")
     case .restoredEntries(let position, let count):
       log.notice(
-        "wrote \(count) entries from index \(position.index.number) on anew: their record rotted")
+        "repaired \(count) corrupt log entries from index \(position.index.number)")
     case .mendingSnapshot(let position):
       log.warning(
-        "the snapshot at index \(position.index.number) is damaged; mends it from other nodes")
+        "the snapshot at index \(position.index.number) is corrupt; repairing it from other nodes")
     case .mendedSnapshot(let position, let pieces):
       log.notice(
-        "mended the snapshot at index \(position.index.number) with \(pieces) pieces of others")
+        """
+        repaired the snapshot at index \(position.index.number) with \(pieces) chunks from other \
+        nodes
+        """)
     case .refusedSnapshot(let position, let reason):
-      log.error("refuses the snapshot at index \(position.index.number): \(reason)")
+      log.error("rejected the snapshot at index \(position.index.number): \(reason)")
     case .changedLevel(let level):
-      log.notice("the cluster is on \(level): programs that do not know it can no longer take part")
+      log.notice("the cluster is on \(level): binaries that do not support it can no longer join")
     case .changedMembership(let membership):
-      log.notice("the cluster has now: \(Self.words(membership))")
+      log.notice("membership changed: \(Self.words(membership))")
       let isMember = membership.members[replica.state.settings.id] != nil
       // A restart replays memberships from before this node joined.
       if wasMember, !isMember,
         replica.state.core.membership?.members[replica.state.settings.id] == nil
       {
-        log.notice("was removed from the cluster: takes no part any more, and may be stopped")
+        log.notice("this node was removed from the cluster; stop it and delete its data")
       }
       wasMember = isMember
     case .transfersLeadership(let reason): log.warning("transferring leadership: \(reason)")
     case .lacksAddress(let reason):
       log.error(
         """
-        leads, and does not get the cluster's address \
-        \(replica.state.settings.virtualAddress ?? ""): \
-        \(reason). Clients of that address reach nobody; this node serves them at \
-        \(replica.state.settings.clientAddress)
+        this node is leader but cannot acquire the VIP \
+        \(replica.state.settings.virtualAddress ?? ""): \(reason). The VIP is unreachable; \
+        clients can use \(replica.state.settings.clientAddress)
         """)
     case .quarantined(let quarantine):
       didQuarantine()
       log.error(
         """
-        the state differs from what a quorum has at index \(quarantine.agreed.index.number): \
-        nothing is read from it any more; waits for another node's
+        the state differs from the quorum's at index \(quarantine.agreed.index.number): serving \
+        no reads until a snapshot from another node replaces it
         """)
     }
   }

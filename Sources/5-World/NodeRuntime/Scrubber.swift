@@ -49,7 +49,7 @@ final class Scrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
         guard segment(sequence, goesOn) else { return }
       }
     } catch {
-      log.debug("cannot look through the data directory: \(error)")
+      log.debug("cannot scrub the data directory: \(error)")
     }
   }
 
@@ -73,7 +73,7 @@ final class Scrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
       size = found.size
       for record in found.records {
         guard reported.insert("\(record.path)@\(record.offset)").inserted else { continue }
-        log.warning("\(record.path): the record at byte \(record.offset) has rotted")
+        log.warning("\(record.path): the record at byte \(record.offset) is corrupt")
         mailbox.post([.recordDamaged(first: record.first, last: record.last)])
       }
     } catch {

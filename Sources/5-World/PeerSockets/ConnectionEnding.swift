@@ -33,7 +33,7 @@ struct ConnectionEnding: CustomStringConvertible {
     switch cause {
     case .end: "the peer closed the connection"
     case .error(let error): error.inFewWords
-    case .fault(let fault): "not understood: \(fault)"
+    case .fault(let fault): fault.cause
     }
   }
 }

@@ -25,10 +25,11 @@ final class EncryptionDetector: ChannelInboundHandler, RemovableChannelHandler {
         try pipeline.addHandler(try security.answering(), position: .after(self))
         connection.isEncrypted = true
       } catch {
-        return connection.refuse("cannot encrypt: \(error)")
+        return connection.refuse("cannot start TLS: \(error.inFewWords)")
       }
     } else if !security.allowsPlain {
-      return connection.refuse("it does not encrypt, and here tls.members is on")
+      return connection.refuse(
+        "it does not use TLS, but tls.members is on here; rejoin it with kvctl setup --join")
     }
     context.fireChannelRead(wrapInboundOut(bytes))
     pipeline.removeHandler(context: context, promise: nil)

@@ -34,7 +34,7 @@ final class IncomingHandler: ChannelInboundHandler {
     guard hub.strangerCame(self) else { return close() }
     let deadline = hub.eventLoop.assumeIsolated().scheduleTask(in: hub.timing.handshake.amount) {
       guard case .stranger = self.state else { return }
-      self.hub.strangerLeft(self, "no hello in time")
+      self.hub.strangerLeft(self, "the handshake timed out")
       self.close()
     }
     state = .stranger(deadline: deadline)
@@ -115,7 +115,8 @@ final class IncomingHandler: ChannelInboundHandler {
     close()
   }
 
-  private var place: String { channel?.remoteAddress?.ipAddress ?? "an unknown address" }
+  /// The remote IP address, for the log.
+  var place: String { channel?.remoteAddress?.ipAddress ?? "an unknown address" }
 
   private func greet(_ hello: Handshake.Hello) {
     guard case .stranger(let deadline) = state, let channel else { return }

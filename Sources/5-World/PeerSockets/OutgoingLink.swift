@@ -90,7 +90,7 @@ final class OutgoingLink {
     do {
       encryption = triesPlain ? nil : try hub.security?.dialing()
     } catch {
-      return fail(unreachable("cannot encrypt: \(error)"))
+      return fail(unreachable("cannot start TLS: \(error.inFewWords)"))
     }
     isEncrypted = encryption != nil
     let handlers = NIOLoopBound(
@@ -218,7 +218,7 @@ final class OutgoingLink {
     var writer = ByteWriter()
     Handshake.write(hello, to: &writer)
     let deadline = hub.eventLoop.assumeIsolated().scheduleTask(in: hub.timing.handshake.amount) {
-      self.give(up: channel, self.unreachable("no answer to the hello"))
+      self.give(up: channel, self.unreachable("the handshake timed out"))
     }
     state = .greeting(channel, deadline: deadline)
     channel.writeAndFlush(ByteBuffer(bytes: writer.bytes), promise: nil)
@@ -238,14 +238,13 @@ final class OutgoingLink {
     case .welcome(let level, let identity):
       if isEncrypted {
         guard let peer = hub.security?.peer(on: channel) else {
-          return give(up: channel, unreachable("it has no certificate of a member"))
+          return give(up: channel, unreachable("its TLS certificate is not a member's"))
         }
         guard peer.node == identity.node else {
           return give(
             up: channel,
             unreachable(
-              "node \(identity.node.number) answers with the certificate of node "
-                + "\(peer.node.number)"
+              "node \(identity.node.number) presents the certificate of node \(peer.node.number)"
             ))
         }
       }

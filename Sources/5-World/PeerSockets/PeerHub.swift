@@ -283,7 +283,7 @@ extension PeerHub {
       }
       if refusals[node] != refusal, refusals.count < Limits.guests {
         refusals[node] = refusal
-        logger.warning("refuses a connection of node \(node.number) from \(place): \(refusal)")
+        logger.warning("rejected a connection from node \(node.number) at \(place): \(refusal)")
       }
     }
     return answer
@@ -303,7 +303,7 @@ extension PeerHub {
     // Who comes back every second is one line in the log.
     guard let reason, reason != lastEnding else { return }
     lastEnding = reason
-    logger.warning("ended a connection of a stranger: \(reason)")
+    logger.warning("closed an unauthenticated peer connection: \(reason)")
   }
 
   func incomingOpened(_ handler: IncomingHandler, _ key: LinkKey, _ hello: Handshake.Hello) {
@@ -324,7 +324,7 @@ extension PeerHub {
   }
 
   func incoming(_ handler: IncomingHandler, faulted fault: PeerFault, as key: LinkKey?) {
-    let peer = key.map { "node \($0.peer.number)" } ?? "an unidentified host"
+    let peer = key.map { "node \($0.peer.number)" } ?? handler.place
     logger.error("closed a peer connection from \(peer): \(fault.cause)")
   }
 

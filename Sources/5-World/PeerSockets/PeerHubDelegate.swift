@@ -40,12 +40,12 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
 
   package var description: String {
     switch self {
-    case .refused(let refusal): "it refuses this node: \(refusal)"
+    case .refused(let refusal): "it rejects this node: \(refusal)"
     case .unsuitable(.replacedDisk(let disk)):
-      "it is not on disk \(disk), which the cluster trusts: nothing is sent to it until the leader "
-        + "has taken its disk in"
-    case .unsuitable(let refusal): "it is not who was meant: \(refusal)"
-    case .unreachable(let reason): "it cannot be reached at \(reason)"
+      "it has a disk other than \(disk); replication waits until the leader has admitted the new "
+        + "disk"
+    case .unsuitable(let refusal): "unexpected peer: \(refusal)"
+    case .unreachable(let reason): "cannot reach \(reason)"
     }
   }
 }

@@ -12,7 +12,7 @@ public enum LockFault: Error, Equatable, Sendable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .held(let directory, let holder): "data directory \(directory) is in use by \(holder)"
-    case .file(let fault): "lock file: \(fault)"
+    case .file(let fault): "cannot lock the data directory: \(fault)"
     }
   }
 }

@@ -150,8 +150,8 @@ package struct ClusterCreation {
     }
     return CommandFailure(
       "\(directory): \(holders) hold data, \(missing.joined(separator: ", ")) none: creating a "
-        + "cluster here would forget what was acknowledged; restore the missing directories from "
-        + "a copy, or move \(directory) away to start anew; nothing was changed")
+        + "cluster here would lose acknowledged writes; restore the missing directories from a "
+        + "copy, or move \(directory) away to start over; nothing was changed")
   }
 
   private static func lock(_ path: String) throws(CommandFailure) -> DirectoryLock {
@@ -159,7 +159,7 @@ package struct ClusterCreation {
       try PosixFileSystem(root: path).makeRoot()
       return try DirectoryLock(directory: path)
     } catch {
-      throw CommandFailure("cannot take \(path): \(error)")
+      throw CommandFailure("cannot lock \(path): \(error)")
     }
   }
 
@@ -180,7 +180,7 @@ package struct ClusterCreation {
     do throws(LogFault) {
       place = try change.prepare()
     } catch {
-      throw CommandFailure("cannot make \(path(node)): \(error)")
+      throw CommandFailure("cannot create \(path(node)): \(error)")
     }
     try authority.map { authority throws(CommandFailure) in
       try CertificateFolder(in: path(node)).begin(with: authority, for: node, since: 0)

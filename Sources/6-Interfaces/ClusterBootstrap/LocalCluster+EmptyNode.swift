@@ -11,15 +11,15 @@ extension LocalCluster {
     let path = "\(directory)/n\(id)"
     let known = [NodeFile.name, "kvnode.log", "lock", CertificateFolder.name]
     guard try Self.names(in: path).allSatisfy(known.contains) else {
-      throw CommandFailure("\(path) holds data: leave --empty out, or move it away")
+      throw CommandFailure("\(path) holds data: omit --empty, or move it away")
     }
     guard let file = Self.file(id, like: nodes.map(\.file)) else {
       throw CommandFailure(
-        "the addresses of node \(id) do not follow from those of \(directory): write "
-          + "\(path)/\(NodeFile.name) as the others are written", status: .usage)
+        "the addresses of node \(id) cannot be derived from those in \(directory): write "
+          + "\(path)/\(NodeFile.name) like the other nodes' files", status: .usage)
     }
     guard mkdir(path, 0o755) == 0 || errno == EEXIST else {
-      throw CommandFailure("cannot make \(path): \(String(cString: strerror(errno)))")
+      throw CommandFailure("cannot create \(path): \(String(cString: strerror(errno)))")
     }
     try ClusterCreation.write(file.text, to: "\(path)/\(NodeFile.name)")
     try enroll(file, in: path)

@@ -57,7 +57,7 @@ package struct LocalCluster: Sendable {
     do throws(LockFault) {
       return try DirectoryLock.holder(of: directory)
     } catch {
-      throw CommandFailure("cannot look at the lock of \(directory): \(error)")
+      throw CommandFailure("cannot open \(directory): \(error)")
     }
   }
 

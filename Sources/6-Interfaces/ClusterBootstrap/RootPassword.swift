@@ -49,7 +49,7 @@ package struct RootPassword {
       }
     } catch {
       throw CommandFailure(
-        "the cluster was made, but root's password is lost: cannot write \(file): \(error)")
+        "the cluster was created, but root's password is lost: cannot write \(file): \(error)")
     }
   }
 

@@ -109,7 +109,7 @@ final class GuardLoop {
   private func admit() throws {
     guard let (socket, who) = listener.accept() else { return }
     guard who.user == 0 || who.user == user else {
-      say("refused process \(who.process) of user \(who.user)")
+      say("rejected process \(who.process) of user \(who.user)")
       _ = socket.send(GuardReply.unusable("user \(who.user) is not served here").bytes)
       return
     }
@@ -130,7 +130,7 @@ final class GuardLoop {
       switch client.socket.receive(into: &buffer) {
       case .nothing: return
       case .ended:
-        if client.keeper.client != nil { say("\(client.name)kvnode is gone") }
+        if client.keeper.client != nil { say("\(client.name)kvnode has disconnected") }
         return try hangUp(client, isDead: true)
       case .packet(let packet, let sockets):
         client.machine.received(sockets)
@@ -202,21 +202,22 @@ final class GuardLoop {
     let name = client.name
     switch reply {
     case .ready(let standings):
-      if name.isEmpty { say("serves process \(client.peer.process) of user \(client.peer.user)") }
+      if name.isEmpty { say("serving process \(client.peer.process) of user \(client.peer.user)") }
       for standing in standings {
         guard case .lifetimeOnly(let reason) = standing.tier else { continue }
-        say("\(name)keeps to the kernel's lifetime only: \(reason)")
+        say("\(name)no nftables fence, only address expiry: \(reason)")
       }
     case .unusable(let reason): sayOnce(name + reason)
     case .claimed(let term): say("\(name)holds the address in term \(term.number)")
     case .refused(let term, let why):
-      sayOnce("\(name)refuses the claim of term \(term.number): \(why)")
-    case .released(let term): say("\(name)holds nothing after term \(term.number)")
+      sayOnce("\(name)rejected the claim of term \(term.number): \(why)")
+    case .released(let term): say("\(name)released the address of term \(term.number)")
     case .lost(let term, let loss):
       say("\(name)lost the address of term \(term.number): \(loss)")
     case .announced, .detected: break
-    case .carrier(let isThere): say(name + (isThere ? "the link is back" : "the link is down"))
-    case .conflict(let address, let stranger): sayOnce("\(stranger) says that it has \(address)")
+    case .carrier(let isThere): say(name + (isThere ? "the link is up" : "the link is down"))
+    case .conflict(let address, let stranger):
+      sayOnce("address conflict: \(stranger) claims \(address)")
     }
   }
 

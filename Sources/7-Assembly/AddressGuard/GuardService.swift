@@ -22,7 +22,7 @@ package enum GuardService {
     raiseFileLimit()
     let loop = try GuardLoop(
       listener, user: user, signals: signals, networks: networks, isHonest: isHonest)
-    _ = process_notify("READY=1\nSTATUS=waits for kvnode at \(path)")
+    _ = process_notify("READY=1\nSTATUS=waiting for kvnode at \(path)")
     try loop.run()
     _ = process_notify("STOPPING=1")
   }
@@ -43,7 +43,7 @@ package enum GuardService {
         let hadAddress = try AddressLease.removeLeftovers(of: address)
         try? ForwardingTable(for: address).install(nil, by: GateSocket())
         let hadGate = try removeGate(of: address)
-        if hadAddress || hadGate { say("removed what was left of \(address)") }
+        if hadAddress || hadGate { say("removed the stale address and rules of \(address)") }
       }
     } catch {
       throw SystemFault(sentence: error.sentence)

@@ -101,7 +101,7 @@ final class PacketSocket {
     let bytes = Array(path.utf8)
     let room = MemoryLayout.size(ofValue: address.value.sun_path)
     guard !bytes.isEmpty, bytes.count < room else {
-      throw SystemFault(sentence: "\(path): a socket's path has 1 to \(room - 1) bytes")
+      throw SystemFault(sentence: "\(path): a socket path must have 1 to \(room - 1) bytes")
     }
     withUnsafeMutableBytes(of: &address.value.sun_path) { $0.copyBytes(from: bytes) }
     return address

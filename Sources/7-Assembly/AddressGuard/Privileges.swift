@@ -19,7 +19,7 @@ enum Privileges {
         sentence: "\(name) is missing: start vipguard as root, or by its systemd unit")
     }
     for code in [process_keep_capabilities(needed), process_forbid_privileges()] where code != 0 {
-      throw SystemFault("cannot give privileges up", code: code)
+      throw SystemFault("cannot drop privileges", code: code)
     }
   }
 }

@@ -34,8 +34,8 @@ package struct HeldCommand {
         command.state.isAbandoned
         ? "its supervisor was killed" : "they belong to another user or are blocked in the kernel"
       throw CommandFailure(
-        "cannot end all processes of \(words[0]): \(cause); the lock is left to expire, so find "
-          + "and end them now")
+        "cannot kill all processes of \(words[0]): \(cause); the lock is left to expire, so find "
+          + "and kill them now")
     }
     let wasLost = await lock.wasLost()
     let cause = renewalFailure

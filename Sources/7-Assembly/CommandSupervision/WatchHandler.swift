@@ -74,7 +74,7 @@ package struct WatchHandler: Sendable {
     else { return }
     monitor.warn(
       "\(words[0]) ended with status \(code) for \(EscapedText.string(event.key)) at revision "
-        + "\(revision.number); going on")
+        + "\(revision.number); continuing")
   }
 
   private func stop(_ commands: [RunningCommand]) async {
@@ -93,6 +93,6 @@ package struct WatchHandler: Sendable {
       }
     }
     guard commands.contains(where: { !$0.state.isGone }) else { return }
-    monitor.warn("cannot end all processes of \(words[0]); find and end them")
+    monitor.warn("cannot kill all processes of \(words[0]); find and kill them")
   }
 }

@@ -19,18 +19,20 @@ struct Flags: Equatable {
   let isNegativeControl: Bool
 
   static let usage = """
-    vipguard: holds the virtual IP for one kvnode, and lets it go when that falls silent
+    vipguard: hold virtual IPs for one kvnode, and release them if it stops renewing
 
     usage: vipguard --socket PATH [--uid USER] [--networks LIST]
            vipguard --clean [ADDRESS ...]
-           vipguard --hold UNIT      started by the units that kvctl setup --unit writes
+           vipguard --hold UNIT    used by the units that kvctl setup --unit writes
            vipguard --version
 
-      --socket PATH   where kvnode connects; only its user and root may
-      --uid USER      whom kvnode runs as, by number or name; root if not given
-      --networks LIST where service addresses may be, as 10.77.0.0/24,fd77::/64; none if not given
-      --clean         removes what guards that were killed have left of the addresses, or of all
-                      addresses, and ends; not to be used while a guard of them runs
+      --socket PATH    Unix socket for kvnode. Only USER and root may connect.
+      --uid USER       Name or ID of the user that runs kvnode. Default: root.
+      --networks LIST  Networks allowed for service addresses, such as
+                       10.77.0.0/24,fd77::/64. Default: none.
+      --clean          Remove the addresses and nftables rules that a killed
+                       vipguard left behind (default: all), and exit. Do not use
+                       it on addresses that a running vipguard holds.
     """
 
   init(_ arguments: [String]) throws(SystemFault) {
@@ -63,12 +65,12 @@ struct Flags: Equatable {
       case "--networks": networks = try Self.networks(try Self.value(of: word, in: &rest))
       case _ where wantsClean && IPAddress(word) != nil:
         IPAddress(word).map { addresses.append($0) }
-      case _: throw SystemFault(sentence: "\(word) is no option of vipguard; see --help")
+      case _: throw SystemFault(sentence: "\(word) is not an option of vipguard; see --help")
       }
     }
     if wantsClean {
       guard socket == nil, user == nil else {
-        throw SystemFault(sentence: "--clean stands alone, with addresses")
+        throw SystemFault(sentence: "--clean takes only addresses, and no other option")
       }
       task = .clean(addresses)
       return
@@ -87,7 +89,7 @@ struct Flags: Equatable {
     var networks: [IPNetwork] = []
     for word in text.split(separator: ",", omittingEmptySubsequences: false) {
       guard let network = IPNetwork(String(word)) else {
-        throw SystemFault(sentence: "--networks: \"\(word)\" is no network such as 10.77.0.0/24")
+        throw SystemFault(sentence: "--networks: \"\(word)\" is not a network such as 10.77.0.0/24")
       }
       networks.append(network)
     }

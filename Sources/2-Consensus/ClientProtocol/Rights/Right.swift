@@ -22,23 +22,27 @@ public enum Right: UInt8, CaseIterable, Hashable, Sendable {
 extension RightsFault {
   var words: (ClientError.Code, String) {
     switch self {
-    case .userExists: (.alreadyExists, "there is a user of that name already")
+    case .userExists: (.alreadyExists, "the user already exists")
     case .noSuchUser: (.notFound, "there is no such user: `kvctl user ls` lists them")
-    case .roleExists: (.alreadyExists, "there is a role of that name already")
+    case .roleExists: (.alreadyExists, "the role already exists")
     case .noSuchRole: (.notFound, "there is no such role: `kvctl role ls` lists them")
     case .roleNotGranted: (.notFound, "the user does not have that role")
     case .permissionNotGranted: (.notFound, "the role has no permission for exactly that range")
     case .noRoot:
-      (.badRequest, "nobody could get in: add the user root first, as `kvctl auth enable` does")
+      (.badRequest, "authentication needs the user root: add it first, or use `kvctl auth enable`")
     case .rootLacksRole:
-      (.badRequest, "nobody could get in as root: grant the user root the role root first")
+      (.badRequest, "authentication needs the user root to have the root role: grant it first")
     case .rootLacksPassword:
-      (.badRequest, "nobody could get in as root: give the user root a password first")
+      (.badRequest, "authentication needs the user root to have a password: set one first")
     case .rootIsNeeded:
-      (.badRequest, "the user root with the role root stays while users must sign in")
-    case .tooMany: (.badRequest, "there are as many users, roles or permissions as there may be")
+      (
+        .badRequest,
+        "the user root and its root role cannot be removed while authentication is enabled"
+      )
+    case .tooMany:
+      (.badRequest, "the limit of users, roles or permissions is reached; remove unused ones")
     case .badName:
-      (.badRequest, "a name has 1 to 128 letters, digits and signs of ASCII, and no colon")
+      (.badRequest, "a name must be 1 to 128 printable ASCII characters, without a colon")
     case .emptyRange: (.badRequest, "that range of keys is empty")
     }
   }

@@ -53,7 +53,7 @@ extension RequestContext {
     step(.membership, completion) { reply throws(ClientError) in
       guard case .membership(let view) = reply else { throw .unexpectedReply }
       guard view.membership.members[member] != nil else {
-        throw .badRequest("node \(member.number) is no member: see `kvctl member ls`")
+        throw .badRequest("node \(member.number) is not a member: see `kvctl member ls`")
       }
       self.write(.service(operation), options, completion)
     }

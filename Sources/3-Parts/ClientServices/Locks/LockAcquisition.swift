@@ -121,11 +121,11 @@ package struct LockAcquisition: Sendable {
   /// The error for a client that does not wait any longer.
   var unavailable: ClientError {
     let reason = obstacle.map {
-      "the key '\(String(decoding: $0, as: UTF8.self))' is in the way, and has no lease that could "
-        + "expire; delete it, and store data under another prefix"
+      "the key '\(String(decoding: $0, as: UTF8.self))' blocks the lock, and has no lease that "
+        + "could expire; delete it, and store data under another prefix"
     }
     return ClientError(
-      .locked, reason ?? "somebody else holds it; wait longer, or try again later",
+      .locked, reason ?? "another client holds the lock; wait longer, or try again later",
       outcome: .notApplied, retryable: true)
   }
 
@@ -232,7 +232,7 @@ extension ClientError {
     ClientError(
       .permissionDenied,
       "this needs read and write permission for all keys of the lease and for the prefix "
-        + "'\(String(decoding: name, as: UTF8.self))/'; root can permit it: `kvctl role permit`",
+        + "'\(String(decoding: name, as: UTF8.self))/'; grant access with `kvctl role permit`",
       outcome: .notApplied, retryable: false)
   }
 

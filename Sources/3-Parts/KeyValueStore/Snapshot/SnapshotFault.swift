@@ -12,3 +12,17 @@ public enum SnapshotFault: Error, Equatable, Sendable {
   /// Well-formed, but not the state that was announced.
   case hashMismatch(expected: UInt64, actual: UInt64)
 }
+
+extension SnapshotFault: CustomStringConvertible {
+  /// The cause, for an error message.
+  public var description: String {
+    switch self {
+    case .damaged(let finding): finding
+    case .unknownVersion(let version): "format version \(version) needs a newer binary"
+    case .truncated: "the data is truncated"
+    case .trailing: "unexpected data after the end"
+    case .hashMismatch(let expected, let actual):
+      "the state hash is \(String(actual, radix: 16)), not \(String(expected, radix: 16))"
+    }
+  }
+}

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import ClientProtocol
+internal import Determinism
 internal import RaftCore
 internal import RaftTypes
 
@@ -20,6 +21,10 @@ extension ClientError {
   static let noQuorum = transient(
     .noQuorum,
     "no leader: fewer than a majority of the voters can reach each other; start the missing nodes")
+  static let noLeaderInTime = transient(
+    .noQuorum,
+    "the timeout expired before a leader received the request; allow more time (timeout_ms), and "
+      + "see `kvctl status` if it recurs")
   static let cutOff = transient(
     .noQuorum,
     "this node has had no leader for ten seconds, so its permissions may be out of date; use "
@@ -59,9 +64,13 @@ extension ClientError {
       leader: leader)
   }
 
-  static func timeout(of call: Call) -> Self {
+  /// - Parameter electionTimeout: a transfer that waited for less than this for a leader, perhaps
+  ///   during another transfer, is no evidence of a lost quorum.
+  static func timeout(of call: Call, electionTimeout: TimeSpan) -> Self {
     switch call.stage {
-    case .queued: return .noQuorum
+    case .queued(let since):
+      guard case .transferLeadership = call.call.request else { return .noQuorum }
+      return call.deadline < since + electionTimeout ? .noLeaderInTime : .noQuorum
     case .offered, .reading, .gathering:
       let message = "no response in time: the leader may have lost its quorum; retry"
       return call.stage == .offered && call.isWrite

@@ -440,7 +440,8 @@ struct Requests: Sendable {
   mutating func passDeadlines(_ node: inout ReplicaState) {
     let expired = calls.expired(at: node.now)
     for ticket in expired {
-      if let call = calls[ticket] { fail(ticket, .timeout(of: call), &node) }
+      guard let call = calls[ticket] else { continue }
+      fail(ticket, .timeout(of: call, electionTimeout: node.settings.consensus.electionMost), &node)
     }
     // The index that a read waits for may never come.
     if !expired.isEmpty { waitingReads.removeAll { calls.stage(of: $0.ticket) == nil } }

@@ -5,9 +5,16 @@ package import WriteAheadLog
 /// Loads the state from a snapshot file, and checks all of it.
 package enum SnapshotLoading {
   /// Why a file is no usable snapshot. It is not trusted in part.
-  package enum Fault: Error, Sendable {
+  package enum Fault: Error, Sendable, CustomStringConvertible {
     case file(LogFault)
     case content(SnapshotFault)
+
+    package var description: String {
+      switch self {
+      case .file(let fault): "\(fault)"
+      case .content(let fault): "\(fault)"
+      }
+    }
   }
 
   /// The store that the file at `path` holds. Nothing is kept of a file that throws.

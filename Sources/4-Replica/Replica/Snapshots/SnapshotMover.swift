@@ -78,7 +78,7 @@ package struct SnapshotMover<Files: FileSystem> {
       }
     } catch {
       outcome.complaint =
-        "cannot mend the snapshot at index \(position.index.number) now: \(error)"
+        "cannot repair the snapshot at index \(position.index.number) now: \(error)"
       outcome.inputs.append(.mending(position, .stuck))
     }
   }
@@ -144,7 +144,7 @@ package struct SnapshotMover<Files: FileSystem> {
       incoming = nil
       if case .diskFull = error { outcome.lacksRoom = true }
       outcome.complaint =
-        "cannot keep the leader's snapshot at index \(position.index.number): \(error)"
+        "cannot store the leader's snapshot at index \(position.index.number): \(error)"
     }
   }
 

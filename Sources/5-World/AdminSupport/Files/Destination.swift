@@ -76,7 +76,7 @@ package final class Destination {
   private static func kind(of name: String) throws(CommandFailure) -> Kind {
     guard name != "-" else { return .descriptor(STDOUT_FILENO) }
     guard !name.isEmpty else {
-      throw CommandFailure("a file's name is empty: is a variable not set?", status: .usage)
+      throw CommandFailure("the file name is empty: is a shell variable unset?", status: .usage)
     }
     // The kernel goes first: it refuses loops, and links that fs.protected_symlinks forbids.
     var status = stat()

@@ -87,7 +87,7 @@ package struct InputFile: ~Copyable {
       let chunk = try read()
       if chunk.isEmpty { return bytes[...] }
       guard bytes.count + chunk.count <= limit else {
-        throw CommandFailure("\(name) is longer than \(limit) bytes, the most that is sent")
+        throw CommandFailure("\(name) exceeds the limit of \(limit) bytes")
       }
       bytes += chunk
     }

@@ -6,7 +6,8 @@ package enum Paths {
   /// `path` relative to the working directory, normalized. Symbolic links are not resolved.
   package static func absolute(_ path: String) throws(CommandFailure) -> String {
     guard !path.isEmpty else {
-      throw CommandFailure("a directory's name is empty: is a variable not set?", status: .usage)
+      throw CommandFailure(
+        "the directory name is empty: is a shell variable unset?", status: .usage)
     }
     let given = FilePath(path)
     guard !given.isAbsolute else { return given.lexicallyNormalized().string }

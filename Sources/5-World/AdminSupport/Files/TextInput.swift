@@ -52,7 +52,7 @@ package struct TextInput: ~Copyable {
         if isEnd || !text.isEmpty { return text }
       } catch {
         throw CommandFailure(
-          "\(name) is not \(encoding.name) throughout: byte \(error.at + 1) does not fit")
+          "\(name) is not valid \(encoding.name) at byte \(error.at + 1)")
       }
     }
   }
@@ -64,7 +64,7 @@ package struct TextInput: ~Copyable {
       let chunk = try read()
       if chunk.isEmpty { return bytes[...] }
       guard bytes.count + chunk.count <= limit else {
-        throw CommandFailure("\(name) is longer than \(limit) bytes, the most that is sent")
+        throw CommandFailure("\(name) exceeds the limit of \(limit) bytes")
       }
       bytes += chunk
     }

@@ -9,7 +9,7 @@ enum GateTrial {
   static func run() -> (tier: HostReport.Tier, finding: HostReport.Finding) {
     do throws(NetworkFault) {
       let (guardsEgress, slop) = try build()
-      let cost = "shuts \(slop.milliseconds) ms before the end of a lease"
+      let cost = "closes \(slop.milliseconds) ms before the end of a lease"
       return guardsEgress
         ? (
           .gateAndLifetime,
@@ -19,23 +19,25 @@ enum GateTrial {
           .ingressGateAndLifetime,
           .init(
             subject: "gate", weight: .caution,
-            remark: "nf_tables, ingress only (egress needs Linux 5.16): what this host sends from "
-              + "the address is not held back; \(cost)")
+            remark:
+              "nf_tables, ingress only (egress needs Linux 5.16): what this host sends from the "
+              + "address is not blocked; \(cost)")
         )
     } catch {
       switch error {
       case .notPermitted:
         return (
           .unknown,
-          .init(subject: "gate", weight: .unknown, remark: "only root can try: ask as root")
+          .init(subject: "gate", weight: .unknown, remark: "not tested: run as root")
         )
       case _:
         return (
           .lifetimeOnly,
           .init(
             subject: "gate", weight: .caution,
-            remark: "this kernel cannot build it (\(error)): a lease ends in whole seconds, and a "
-              + "successor waits for them; nf_tables with its netdev family is needed")
+            remark:
+              "this kernel cannot install the nftables fence (\(error)), so failover waits whole "
+              + "seconds for the address to expire; enable nf_tables with its netdev family")
         )
       }
     }

@@ -20,18 +20,20 @@ extension HostReport {
     let others = links.filter { $0.mayAnswer && $0.index != index }
     let names = others.compactMap { NetworkInterface.name(of: $0.index) }
     if names.isEmpty {
-      return .init(subject: subject, weight: .good, remark: "none could answer for the address")
+      return .init(subject: subject, weight: .good, remark: "none can answer ARP for the address")
     }
     guard others.count < Limits.mostInterfaces else {
       return .init(
         subject: subject, weight: .caution,
-        remark: "\(others.count) could answer for the address, more than one gate can watch: set "
+        remark:
+          "\(others.count) can answer ARP for the address, too many for the nftables fence: set "
           + "net.ipv4.conf.all.arp_ignore=1")
     }
     return .init(
       subject: subject, weight: .good,
-      remark: "the gate stands on \(names.joined(separator: ", ")) too; one that is added later "
-        + "counts from the next start of vipguard")
+      remark:
+        "the nftables fence also covers \(names.joined(separator: ", ")); restart vipguard after "
+        + "adding an interface")
   }
 
   private static func isEnabled(on interface: String) -> Finding {
@@ -54,7 +56,7 @@ extension HostReport {
         subject: subject, weight: .caution,
         remark:
           "systemd-networkd manages \(interface) and drops addresses it does not know when it "
-          + "restarts: set KeepConfiguration=static there; a leader whose address goes puts it back"
+          + "restarts: set KeepConfiguration=static there; the leader restores a removed VIP"
       )
     }
     if access("/run/NetworkManager/devices/\(index)", F_OK) == 0,
@@ -62,8 +64,9 @@ extension HostReport {
     {
       return .init(
         subject: subject, weight: .caution,
-        remark: "NetworkManager manages \(interface) and may drop addresses that it does not know; "
-          + "a leader whose address goes puts it back")
+        remark:
+          "NetworkManager manages \(interface) and may drop addresses that it does not know; the "
+          + "leader restores a removed VIP")
     }
     return .init(subject: subject, weight: .good, remark: "none that would remove addresses")
   }

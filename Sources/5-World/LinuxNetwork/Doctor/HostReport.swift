@@ -80,8 +80,9 @@ package struct HostReport: Hashable, Sendable {
       ? .init(subject: "capabilities", weight: .good, remark: "CAP_NET_ADMIN and CAP_NET_RAW")
       : .init(
         subject: "capabilities", weight: .unknown,
-        remark: "this process lacks \(missing.joined(separator: " and ")); vipguard needs both, "
-          + "and so does a full report: ask as root")
+        remark:
+          "this process lacks \(missing.joined(separator: " and ")); vipguard needs both, and so "
+          + "does a full report: run as root")
   }
 
   /// SOCK_DESTROY of a socket that cannot exist says whether the kernel can do it at all.
@@ -93,7 +94,7 @@ package struct HostReport: Hashable, Sendable {
     } catch {
       switch error {
       case .refused(_, ENOENT):
-        return .init(subject: subject, weight: .good, remark: "the kernel can (INET_DIAG_DESTROY)")
+        return .init(subject: subject, weight: .good, remark: "supported (INET_DIAG_DESTROY)")
       case .unsupported:
         return .init(
           subject: subject, weight: .caution,
@@ -102,7 +103,7 @@ package struct HostReport: Hashable, Sendable {
       case _: break
       }
     }
-    return .init(subject: subject, weight: .unknown, remark: "could not be found out: ask as root")
+    return .init(subject: subject, weight: .unknown, remark: "not tested: run as root")
   }
 
   private static func link(_ name: String) -> [Finding] {
@@ -123,10 +124,11 @@ package struct HostReport: Hashable, Sendable {
       return [.init(subject: name, weight: .fatal, remark: "no such interface: see ip link")]
     } catch .notEthernet {
       return [
-        .init(subject: name, weight: .fatal, remark: "no Ethernet: nobody could be told of it")
+        .init(
+          subject: name, weight: .fatal, remark: "not Ethernet: the address cannot be announced")
       ]
     } catch {
-      return [.init(subject: name, weight: .unknown, remark: "could not be looked at: \(error)")]
+      return [.init(subject: name, weight: .unknown, remark: "cannot be inspected: \(error)")]
     }
   }
 
@@ -138,10 +140,10 @@ package struct HostReport: Hashable, Sendable {
         return .init(subject: subject, weight: .good, remark: "not on this host now")
       }
       return entry.isOurs
-        ? .init(subject: subject, weight: .good, remark: "on this host now, under a lease of ours")
+        ? .init(subject: subject, weight: .good, remark: "held by Quoin on this host")
         : .init(
           subject: subject, weight: .fatal,
-          remark: "configured on interface \(entry.interface) by somebody else: remove it there")
+          remark: "configured on interface \(entry.interface) outside Quoin: remove it there")
     } catch {
       return .init(subject: subject, weight: .unknown, remark: "addresses cannot be listed")
     }

@@ -48,14 +48,14 @@ package struct BackupDirectory {
   private func read() async throws -> Reader.State {
     guard FileKind.of(directory) == .directory else {
       throw CommandFailure(
-        "\(directory) is no directory; a single snapshot is for kvctl snapshot restore",
+        "\(directory) is not a directory; a single snapshot is for kvctl snapshot restore",
         status: .usage)
     }
     let reader = try await open()
     do throws(Reader.Fault) {
       return try reader.state(at: at) { name in
         let store = try? SnapshotSource("\(directory)/\(name)", monitor: monitor).load()
-        if store == nil { monitor.warn("\(name) is damaged, and is passed over") }
+        if store == nil { monitor.warn("\(name) is damaged, and is skipped") }
         return store
       }
     } catch {

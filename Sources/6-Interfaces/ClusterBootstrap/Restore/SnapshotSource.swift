@@ -103,15 +103,15 @@ package struct SnapshotSource {
   package static func failure(_ fault: LogFault, _ path: String) -> CommandFailure {
     switch fault {
     case .damaged(let damage) where damage.finding == "no snapshot begins here":
-      CommandFailure("\(path) is no snapshot file", status: .usage)
+      CommandFailure("\(path) is not a snapshot file", status: .usage)
     case .damaged(let damage):
       CommandFailure(
         "\(path) is damaged at byte \(damage.offset): \(damage.finding); take another copy of it, "
           + "or save a new one")
     case .unsupportedVersion(_, let found, let supported):
       CommandFailure(
-        "\(path) has format version \(found), this program knows \(supported): run the version "
-          + "that wrote it", status: .usage)
+        "\(path) has format version \(found), but this binary supports \(supported): run the "
+          + "version that wrote it", status: .usage)
     case .file(.notFound): CommandFailure("\(path) does not exist", status: .usage)
     case .file, .poisoned, .diskFull, .foreign, .alreadyFormatted:
       CommandFailure("\(path): \(fault)", status: .usage)
@@ -125,9 +125,9 @@ extension SnapshotLoading.Fault {
     switch self {
     case .file(let fault): "\(fault)"
     case .content(.hashMismatch(let expected, let actual)):
-      "its state has the hash \(String(actual, radix: 16)), it names "
-        + "\(String(expected, radix: 16)): this is not the state that the cluster had"
-    case .content(let fault): "it is no snapshot of a store: \(fault)"
+      "its state has the hash \(String(actual, radix: 16)) instead of "
+        + "\(String(expected, radix: 16)), so it is corrupt"
+    case .content(let fault): "its content is invalid: \(fault)"
     }
   }
 }

@@ -37,7 +37,8 @@ enum MaintenanceService {
     let request = try AlarmRequest(message)
     guard request.action != AlarmRequest.activate else {
       throw Status(
-        .unimplemented, "alarms cannot be set: a node without room refuses writes itself")
+        .unimplemented,
+        "alarms cannot be set: a node that is out of space rejects writes automatically")
     }
     guard request.action == AlarmRequest.list, request.alarm <= AlarmRequest.noSpace else {
       return answer(.success(context.response()))

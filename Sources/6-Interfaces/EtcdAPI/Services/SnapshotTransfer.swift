@@ -19,7 +19,7 @@ final class SnapshotTransfer: @unchecked Sendable {
     func start() {
       guard let content = context.node.snapshot() else {
         return context.output.end(
-          Status(.unavailable, "this node has no sound state to save; use another node"))
+          Status(.unavailable, "this node has no verified state to snapshot; use another node"))
       }
       context.request.services.audit?.record(
         AuditEvent(

@@ -17,7 +17,8 @@ struct AuthRequest: RequestMessage {
     case 2: second = try field.bytes()
     case 3: third = try field.bytes()
     case 4:
-      throw Status(.unimplemented, "send the password itself: hashes of another kind are not taken")
+      throw Status(
+        .unimplemented, "pre-hashed passwords are not supported; send the password itself")
     case _: break
     }
   }

@@ -16,7 +16,9 @@ extension Status {
   static let tooManyRequests = etcd(.resourceExhausted, "too many requests")
   /// One page does not hold all who stand at a lock, so the holder may be missing from it.
   static let queueTooLong = Status(
-    .resourceExhausted, "too many keys or bytes stand under this name to tell whose turn it is")
+    .resourceExhausted,
+    "the keys under this name are too many or too large to find the holder; use a name under "
+      + "which no data is stored")
   static let noSuchLease = etcd(.notFound, "requested lease not found")
   static let leaseExists = etcd(.failedPrecondition, "lease already exists")
   static let longLease = etcd(.outOfRange, "too large lease TTL")
@@ -40,7 +42,7 @@ extension Status {
     .invalidArgument, "authentication failed, invalid user ID or password")
 
   static let unexpectedResponse = Status(
-    .internalError, "a node of another version answered something else")
+    .internalError, "unexpected response from another node; check that all run the same version")
   static let previousTooLarge = Status(
     .invalidArgument, "the previous values are too large for a response; omit prev_kv")
   static let keptValuesTooLarge = Status(

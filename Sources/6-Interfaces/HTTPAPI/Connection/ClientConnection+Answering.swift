@@ -42,7 +42,7 @@ extension ClientConnection {
       server.gauges.heldBytes += size
     } else if case .range = reply.body {
       exchanges[place].state = .answered(
-        .refusal(Refusal(.overloaded("too many bytes of answers wait; try again later"))))
+        .refusal(Refusal(.overloaded("too many response bytes are buffered; try again later"))))
     } else {
       exchanges[place].state = .answered(.refusal(Refusal(.overloaded("cut off"))))
       cut()
@@ -195,9 +195,9 @@ extension ClientConnection {
     case .idle:
       if exchanges.isEmpty, age >= limits.idleTicks { context?.close(promise: nil) }
     case .head:
-      if age >= limits.headTicks { refuseSlow("the request's head") }
+      if age >= limits.headTicks { refuseSlow("the request header") }
     case .body:
-      if age >= limits.bodyTicks { refuseSlow("the request's body") }
+      if age >= limits.bodyTicks { refuseSlow("the request body") }
     case .discarding:
       if age >= limits.bodyTicks { cut() }
     case .ended:

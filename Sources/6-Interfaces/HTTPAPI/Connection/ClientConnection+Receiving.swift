@@ -57,12 +57,12 @@ extension ClientConnection {
   private func refusalOfEncryption(_ bytes: ByteBuffer) -> Refusal? {
     // A record of TLS begins so (RFC 8446, section 5.1), and no request of HTTP.
     if bytes.readableBytesView.first == EncryptionDetector.firstByte {
-      return Refusal(.badRequest("this port speaks plain HTTP, not TLS: write http://"))
+      return Refusal(.badRequest("this port speaks plain HTTP, not TLS: use http://"))
     }
     guard let security = server.security else { return nil }
     if !isEncrypted {
       guard !security.servesPlain else { return nil }
-      return Refusal(.badRequest("this port speaks TLS, not plain HTTP: write https://"))
+      return Refusal(.badRequest("this port speaks TLS, not plain HTTP: use https://"))
     }
     // Requests of HTTP/1 are checked one by one, because a joining machine has no certificate.
     return bytes.readableBytesView.starts(with: "PRI".utf8) ? missingCertificate : nil
@@ -88,14 +88,15 @@ extension ClientConnection {
       }
     } catch {
       switch error {
-      case .malformed(let rule): refuseRest(Refusal(.badRequest("this is not HTTP/1.1: \(rule)")))
+      case .malformed(let rule):
+        refuseRest(Refusal(.badRequest("malformed HTTP/1.1 request: \(rule)")))
       case .overflow:
         refuseRest(
           Refusal(
             .exceeds("header_field_bytes, header_bytes or header_count", overflow), status: 431))
       case .coding:
         refuseRest(
-          Refusal(.badRequest("the only Transfer-Encoding is chunked, once"), status: 501))
+          Refusal(.badRequest("Transfer-Encoding must be chunked, and given once"), status: 501))
       }
     }
   }
@@ -117,7 +118,7 @@ extension ClientConnection {
     }
     switch intake {
     case .head, .body, .discarding:
-      refuseRest(Refusal(.badRequest("the request ends before it is whole")))
+      refuseRest(Refusal(.badRequest("the request is truncated")))
     case .idle, .ended:
       if exchanges.isEmpty { closeWhenSent() } else { newest.delivery.persistence = .close }
     }

@@ -68,7 +68,8 @@ extension ClientConnection: PieceTaker {
     if server.isDraining {
       reason = .stopping
     } else if case .ended(.byClient) = intake {
-      reason = .badRequest("who waits for an answer leaves the connection open in both directions")
+      reason = .badRequest(
+        "the client half-closed the connection; keep it open until the response ends")
     } else {
       return
     }
@@ -126,5 +127,5 @@ extension ClientConnection: PieceTaker {
 
 extension ClientError {
   fileprivate static let stopping = ClientError(
-    .stopping, "this node stops: ask another", outcome: .notApplied, retryable: true)
+    .stopping, "this node is stopping; use another node", outcome: .notApplied, retryable: true)
 }

@@ -39,7 +39,10 @@ final class RefusingHandler: ChannelInboundHandler {
     let status = server.writer.write(
       server.port.stamp, .init(persistence: .close), into: &answer
     ) {
-      $0.refuse(Refusal(.overloaded("this node has no room for another connection"), status: 503))
+      $0.refuse(
+        Refusal(
+          .overloaded("this node is at its connection limit; use another node, or retry later"),
+          status: 503))
     }
     server.gauges.responses[status] += 1
     context.writeAndFlush(wrapOutboundOut(answer), promise: nil)

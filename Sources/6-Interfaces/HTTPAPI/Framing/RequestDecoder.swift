@@ -89,7 +89,7 @@ struct RequestDecoder {
       if let first = inbox.getInteger(at: inbox.readerIndex, as: UInt8.self),
         !first.isTokenByte, first != 0x0d
       {
-        throw .malformed("a request begins with its method")
+        throw .malformed("a request must begin with its method")
       }
       return false
     }
@@ -151,7 +151,7 @@ struct RequestDecoder {
     }
     var size = 0
     for i in digits {
-      guard let digit = line[i].hexDigit else { throw .malformed("a chunk's size is no number") }
+      guard let digit = line[i].hexDigit else { throw .malformed("a chunk's size is not a number") }
       size = size << 4 | Int(digit)
     }
     for i in end..<line.count where !line[i].isFieldByte {

@@ -7,7 +7,7 @@ extension RequestHead {
     else { throw .malformed(form) }
     let token = line.extracting(0..<first)
     guard !token.isEmpty, token.indices.allSatisfy({ token[$0].isTokenByte }) else {
-      throw .malformed("the method is no token")
+      throw .malformed("the method contains invalid characters")
     }
     guard second > first + 1 else { throw .malformed(form) }
     let version = line.extracting((second + 1)..<line.count)
@@ -23,7 +23,7 @@ extension RequestHead {
   func checkFraming() throws(FramingFault) {
     guard fields.isChunked else { return }
     guard fields.contentLength == nil else {
-      throw .malformed("a body has a Content-Length or a Transfer-Encoding, not both")
+      throw .malformed("send Content-Length or Transfer-Encoding, not both")
     }
     guard version == .current else {
       throw .malformed("HTTP/1.0 has no Transfer-Encoding")

@@ -51,7 +51,7 @@ struct Cursor: Equatable {
     guard let bytes = Base64.decode(padded[...]), bytes.count > Self.headBytes,
       bytes[0] == Self.version
     else {
-      throw .badRequest("the cursor is not one that a page ended with")
+      throw .badRequest("invalid cursor; pass the one from the previous page unchanged")
     }
     revision = Revision(Self.number(bytes[1..<9]))
     count = Self.number(bytes[9..<17])

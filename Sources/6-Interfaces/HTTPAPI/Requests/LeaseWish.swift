@@ -46,7 +46,7 @@ struct LeaseWish {
     } catch {
       let example =
         members == [.value] || found.last == .value ? #"{"value":"…"}"# : #"{"ttl":"10s"}"#
-      throw .badRequest("the body cannot be read, it is as \(example): \(error)")
+      throw .badRequest("invalid body: \(error); example: \(example)")
     }
     if value.count > limits.valueBytes { throw .exceeds("value_bytes", limits.valueBytes) }
     if user.count > Limits.nameBytes { throw .exceeds("the length of a name", Limits.nameBytes) }
@@ -59,14 +59,14 @@ struct LeaseWish {
 
   private func check() throws(ClientError) {
     guard timeToLive >= Limits.leaseMilliseconds else {
-      throw .badRequest(#"the body must name a ttl of a second at least, as {"ttl":"10s"}"#)
+      throw .badRequest(#"the body needs a ttl of at least 1s, such as {"ttl":"10s"}"#)
     }
     guard (1...Limits.slots).contains(slots) else {
-      throw .badRequest("slots lies between 1 and \(Limits.slots)")
+      throw .badRequest("slots must be between 1 and \(Limits.slots)")
     }
     // The value of a place says how many slots there are.
     guard slots == 1 || value.isEmpty, !value.starts(with: "slots=".utf8) else {
-      throw .badRequest("value goes with one slot, and does not begin with slots=")
+      throw .badRequest("value cannot be combined with several slots, or begin with slots=")
     }
   }
 
@@ -87,7 +87,7 @@ struct LeaseWish {
       var leases: [LeaseID] = []
       try scanner.beginObject()
       while let name = try scanner.nextMember() {
-        guard name == "leases" else { throw .expected("only the member 'leases'", at: 0) }
+        guard name == "leases" else { throw .expected("only the field 'leases'", at: 0) }
         try scanner.beginArray()
         while try scanner.nextElement() { leases.append(LeaseID(try scanner.readUInt64())) }
       }

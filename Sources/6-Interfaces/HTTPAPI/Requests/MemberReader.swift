@@ -42,7 +42,7 @@ struct MemberReader {
       while let name = try scanner.nextMember() { try take(name, &scanner) }
       try scanner.finish()
     } catch {
-      throw .badRequest("the member cannot be read: \(error)")
+      throw .badRequest("invalid member: \(error)")
     }
   }
 
@@ -62,18 +62,20 @@ struct MemberReader {
   private func change() throws(ClientError) -> MembershipChange {
     guard let id, id > 0 else { throw .badRequest("id must be a whole number from 1") }
     guard let disk, let incarnation = DiskIncarnation(text: disk) else {
-      throw .badRequest("disk must be what the new node's GET /v1/status calls its disk, as d1f2e")
+      throw .badRequest(
+        "disk must be the disk ID from the new node's GET /v1/status, such as d1f2e")
     }
     let member = Member(
       id: NodeID(id), incarnation: incarnation, peerAddress: try address("peer", peer),
       clientAddress: try address("client", client))
     guard let replaced else { return isLearner ? .addLearner(member) : .add(member) }
     guard !isLearner else {
-      throw .badRequest("give learner or replace: who replaces a voter becomes one")
+      throw .badRequest("give learner or replace, not both: a voter's replacement becomes a voter")
     }
     guard replaced != id else {
       throw .badRequest(
-        "a new disk under a member's own id is taken in by itself: start the node on it")
+        "a member cannot replace itself; start it on the new disk, and the leader admits it "
+          + "automatically")
     }
     return .replace(NodeID(replaced), with: member)
   }
@@ -93,7 +95,7 @@ struct MemberReader {
       throw .exceeds("the length of the address in \(name)", Limits.memberAddressBytes)
     }
     guard address.host != "0.0.0.0", address.host != "::" else {
-      throw .badRequest("\(name) must be an address that the other members can dial")
+      throw .badRequest("\(name) must be an address that the other members can reach")
     }
     return text
   }

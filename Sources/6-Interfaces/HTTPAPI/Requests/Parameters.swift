@@ -15,7 +15,7 @@ struct Parameters {
       let name = pair.prefix { $0 != UInt8(ascii: "=") }
       let text = String(decoding: name, as: UTF8.self)
       guard let parameter = allowed.first(where: { $0.name == text }) else {
-        throw .badRequest("this route takes no parameter '\(text)'")
+        throw .badRequest("this route has no parameter '\(text)'")
       }
       guard parameter.isList || self[parameter] == nil else {
         throw .badRequest("the parameter '\(text)' is given twice")
@@ -42,7 +42,7 @@ struct Parameters {
     switch String(decoding: value, as: UTF8.self) {
     case "", "true", "1": return true
     case "false", "0": return false
-    default: throw .badRequest("\(parameter.name) is neither true nor false")
+    default: throw .badRequest("\(parameter.name) must be true or false")
     }
   }
 
@@ -67,7 +67,7 @@ struct Parameters {
   func number(_ parameter: Parameter, atMost most: UInt32) throws(ClientError) -> UInt32? {
     guard let number = try number(parameter) else { return nil }
     guard number >= 1, number <= most else {
-      throw .badRequest("\(parameter.name) must lie between 1 and \(most)")
+      throw .badRequest("\(parameter.name) must be between 1 and \(most)")
     }
     return UInt32(number)
   }

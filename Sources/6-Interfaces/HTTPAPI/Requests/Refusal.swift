@@ -17,7 +17,7 @@ struct Refusal: Error {
 
 extension Refusal {
   static let tooManyDownloads = Refusal(
-    .overloaded("enough snapshots are being downloaded from this node: try again later"))
+    .overloaded("too many snapshot downloads on this node; retry later"))
   static let noSuchSnapshot = Refusal(
     ClientError(
       .notFound, "this node does not have that snapshot: POST /v1/snapshot makes a new one",
@@ -34,7 +34,7 @@ extension ClientError {
 
   /// A header that promises something: to ignore it would break the promise.
   static func unsupported(_ header: String) -> ClientError {
-    badRequest("\(header) is not supported by this version; the request was not looked at")
+    badRequest("\(header) is not supported by this version; the request had no effect")
   }
 
   static func overloaded(_ message: String) -> ClientError {
@@ -52,7 +52,8 @@ extension ClientError {
 
   static func noSuchMethod(_ method: String, _ allow: String) -> ClientError {
     ClientError(
-      .methodNotAllowed, "\(method) is not possible here, but \(allow)", outcome: .notApplied,
+      .methodNotAllowed, "\(method) is not allowed on this path; use \(allow)",
+      outcome: .notApplied,
       retryable: false)
   }
 }

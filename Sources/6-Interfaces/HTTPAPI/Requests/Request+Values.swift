@@ -32,7 +32,7 @@ extension Request {
 
   func lease() throws(ClientError) -> LeaseID? {
     guard let number = try parameters.number(.lease) else { return nil }
-    guard number > 0 else { throw .badRequest("lease must be the number of a lease") }
+    guard number > 0 else { throw .badRequest("lease must be a lease ID") }
     return LeaseID(number)
   }
 
@@ -40,7 +40,7 @@ extension Request {
   func span(_ parameter: Parameter) throws(ClientError) -> UInt64? {
     guard let text = parameters[parameter] else { return nil }
     guard let milliseconds = Duration.milliseconds(text) else {
-      throw .badRequest("\(parameter.name) is a time such as 30s, 500ms, 5m or 1h")
+      throw .badRequest("\(parameter.name) must be a duration such as 30s, 500ms, 5m or 1h")
     }
     return milliseconds
   }
@@ -51,7 +51,7 @@ extension Request {
     case "linearizable": return .linearizable
     case "lease": return .lease
     case "stale": return .stale
-    default: throw .badRequest("consistency is linearizable, lease or stale")
+    default: throw .badRequest("consistency must be linearizable, lease or stale")
     }
   }
 
@@ -68,7 +68,7 @@ extension Request {
       var number: UInt64?
       try scanner.beginObject()
       while let member = try scanner.nextMember() {
-        guard member == name else { throw .expected("only the member '\(name)'", at: 0) }
+        guard member == name else { throw .expected("only the field '\(name)'", at: 0) }
         number = try scanner.readUInt64()
       }
       try scanner.finish()
@@ -89,7 +89,7 @@ extension KeyRange {
     case (nil, let start, let end?):
       let first = start ?? []
       guard first.lexicographicallyPrecedes(end) else {
-        throw .badRequest("start must lie before end")
+        throw .badRequest("start must sort before end")
       }
       self.init(start: first, end: .before(end))
     case (_?, _, _): throw .badRequest("give prefix, or start and end, not both")
@@ -102,7 +102,7 @@ extension RangeQuery.Order {
     switch name {
     case "ascending", "asc": self = .ascending
     case "descending", "desc": self = .descending
-    default: throw .badRequest("order is ascending or descending")
+    default: throw .badRequest("order must be ascending or descending")
     }
   }
 }

@@ -45,7 +45,7 @@ final class Request {
     case nil: return
     case .isNotAt where route.method == .get: return
     case .exists, .absent, .isAt, .isNotAt:
-      throw Refusal(.badRequest("If-Match and If-None-Match belong to a path that names one key"))
+      throw Refusal(.badRequest("If-Match and If-None-Match need a path that names one key"))
     }
   }
 
@@ -70,5 +70,5 @@ extension Refusal {
 
 extension ClientError {
   fileprivate static let emptyKey = badRequest(
-    "the path names no key, and keys have at least one byte; many keys are at /v1/kv?prefix=")
+    "the key in the path is empty; to list keys, use /v1/kv?prefix=")
 }

@@ -39,7 +39,7 @@ struct RequestFields {
     var colon = 0
     while colon < line.count, line[colon].isTokenByte { colon += 1 }
     guard colon > 0, colon < line.count, line[colon] == UInt8(ascii: ":") else {
-      throw .malformed("a header begins with its name and a colon")
+      throw .malformed("a header must begin with its name and a colon")
     }
     let value = line.extracting(line.trimmed((colon + 1)..<line.count))
     for i in value.indices where !value[i].isFieldByte {
@@ -62,7 +62,7 @@ struct RequestFields {
   private mutating func heed(_ name: Span<UInt8>, _ value: Span<UInt8>) throws(FramingFault) {
     switch name.count {
     case 4 where name.isField("host"):
-      if host != nil { refuse("a request has one Host header") }
+      if host != nil { refuse("the Host header is given twice") }
       host = Authority(value)
     case 6 where name.isField("accept"): accepts.read(value)
     case 6 where name.isField("expect"):
@@ -72,7 +72,7 @@ struct RequestFields {
       expectsContinue = value.isField("100-continue")
       if !expectsContinue { refuse("Expect may only be 100-continue", status: 417) }
     case 6 where name.isField("origin"):
-      if origin != nil { refuse("a request has one Origin header") }
+      if origin != nil { refuse("the Origin header is given twice") }
       origin = Authority(origin: value)
     case 7 where name.isField("if-lock"): readLock(value)
     case 8 where name.isField("if-match"):
@@ -81,7 +81,7 @@ struct RequestFields {
       } else if let revision = value.revision {
         restrict(.isAt(revision))
       } else {
-        refuse("If-Match is neither a revision nor *")
+        refuse("If-Match must be a revision or *")
       }
     case 10 where name.isField("connection"): readConnection(value)
     case 11 where name.isField("x-min-index"):
@@ -89,7 +89,7 @@ struct RequestFields {
       minIndex = max(minIndex ?? .zero, LogIndex(index))
     case 12 where name.isField("content-type"):
       guard value.count > 10, value.extracting(0..<10).isField("multipart/") else { return }
-      refuse("multipart bodies are not taken: send the bytes alone", status: 415)
+      refuse("multipart bodies are not supported: send the raw value", status: 415)
     case 13 where name.isField("if-none-match"): readTags(value)
     case 13 where name.isField("authorization"): credential = Credential(value)
     case 14 where name.isField("content-length"):
@@ -104,13 +104,13 @@ struct RequestFields {
       reserve { $0.lastEvent = Revision(revision) }
     case 15 where name.isField("idempotency-key"):
       guard (1...Limits.nameBytes).contains(value.count) else {
-        return refuse("Idempotency-Key has 1 to \(Limits.nameBytes) bytes")
+        return refuse("Idempotency-Key must have 1 to \(Limits.nameBytes) bytes")
       }
       let bytes = value.array[...]
       reserve { $0.name = bytes }
     case 16 where name.isField("content-encoding"):
       guard !value.isEmpty, !value.isField("identity") else { return }
-      refuse("compressed bodies are not taken: send it without Content-Encoding", status: 415)
+      refuse("compressed bodies are not supported: send it without Content-Encoding", status: 415)
     case 17 where name.isField("transfer-encoding"):
       guard !isChunked, value.isField("chunked") else { throw .coding }
       isChunked = true
@@ -123,7 +123,7 @@ struct RequestFields {
     guard let at = text.lastIndex(of: UInt8(ascii: "@")), at > 0, at <= Limits.nameBytes,
       let token = Decimal.read(text[(at + 1)...]),
       let name = try? PercentEncoding.decode(text[..<at])
-    else { return refuse("If-Lock is name@token, the name percent-encoded as in a path") }
+    else { return refuse("If-Lock must be name@token, with the name percent-encoded as in a path") }
     reserve { $0.lock = LockGuard(name: name, token: Revision(token)) }
   }
 

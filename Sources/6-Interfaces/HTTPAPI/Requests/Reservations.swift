@@ -24,10 +24,11 @@ extension Request {
     case .run where reservations.lock == nil: return
     case .ask, .wait, .follow, .run, nil:
       if reservations.lock != nil {
-        throw .badRequest("If-Lock goes with writes of keys and leases; nothing was done")
+        throw .badRequest(
+          "If-Lock is supported only on writes of keys and leases; the request had no effect")
       }
       if isNamed {
-        throw .badRequest("this cannot be done under an Idempotency-Key; nothing was done")
+        throw .badRequest("this route does not support Idempotency-Key; the request had no effect")
       }
     }
   }

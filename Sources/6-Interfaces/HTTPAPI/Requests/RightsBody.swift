@@ -35,7 +35,7 @@ struct RightsBody {
       }
       try scanner.finish()
     } catch {
-      throw .badRequest("the body cannot be read, it is as \(example): \(error)")
+      throw .badRequest("invalid body: \(error); example: \(example)")
     }
   }
 
@@ -43,7 +43,7 @@ struct RightsBody {
 
   func text(_ member: Member) throws(ClientError) -> String {
     guard let bytes = texts[member], !bytes.isEmpty else {
-      throw .badRequest("the body needs the member \(member.rawValue)")
+      throw .badRequest("the body needs the field \(member.rawValue)")
     }
     return String(decoding: bytes, as: UTF8.self)
   }
@@ -66,7 +66,7 @@ struct RightsBody {
     case "read": return .read
     case "write": return .write
     case "readwrite": return .readAndWrite
-    default: throw .badRequest("access is read, write or readwrite")
+    default: throw .badRequest("access must be read, write or readwrite")
     }
   }
 }

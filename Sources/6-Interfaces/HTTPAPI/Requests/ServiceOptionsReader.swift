@@ -67,7 +67,7 @@ struct ServiceOptionsReader {
       Set(options.group + [service.address]).count == options.group.count + 1
     else {
       throw .badRequest(
-        "group names at most \(ServiceOptions.mostGrouped) further addresses, each once")
+        "group must name at most \(ServiceOptions.mostGrouped) further addresses, each once")
     }
     (options.unit, options.balancer) = (try unit(of: service), try balancer(on: service.address))
     return options
@@ -102,7 +102,7 @@ struct ServiceOptionsReader {
       throw .badRequest("a balancer needs a port from 1 to 65535")
     }
     guard ["tcp", "udp"].contains(kind ?? "tcp") else {
-      throw .badRequest("protocol is tcp or udp")
+      throw .badRequest("protocol must be tcp or udp")
     }
     guard !backends.isEmpty || prefix != nil, (1...200).contains(prefix?.utf8.count ?? 1) else {
       throw .badRequest("a balancer needs backends, or a backend_prefix of 1 to 200 bytes")
@@ -112,7 +112,8 @@ struct ServiceOptionsReader {
       backends.allSatisfy({ $0.address.family == address.family && $0.address != address })
     else {
       throw .badRequest(
-        "backends are at most \(Balancer.mostBackends) distinct servers of the address's IP version"
+        "backends must be at most \(Balancer.mostBackends) distinct servers of the address's IP "
+          + "version"
       )
     }
     var balancer = Balancer(on: address, port: port, isUDP: kind == "udp")
@@ -122,7 +123,7 @@ struct ServiceOptionsReader {
     case "tcp": balancer.check = "tcp"
     case let path where path.hasPrefix("/") && HealthCheck.Probe("http://localhost" + path) != nil:
       balancer.check = path
-    case _: throw .badRequest("backend_check is tcp, none, or the path of an HTTP check")
+    case _: throw .badRequest("backend_check must be tcp, none, or the path of an HTTP check")
     }
     return balancer
   }

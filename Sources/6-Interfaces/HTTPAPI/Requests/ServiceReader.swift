@@ -33,7 +33,7 @@ struct ServiceReader {
       while let name = try scanner.nextMember() { try reader.take(name, &scanner) }
       try scanner.finish()
     } catch {
-      throw .badRequest(#"the address cannot be read, it is as {"address":"10.0.0.50"}: \#(error)"#)
+      throw .badRequest(#"invalid body: \#(error); example: {"address":"10.0.0.50"}"#)
     }
     return (try reader.service(), reader.options.hookFailureCounts != nil)
   }
@@ -95,12 +95,13 @@ struct ServiceReader {
 
   private func service() throws(ClientError) -> ServiceAddress {
     guard let address else {
-      throw .badRequest("address must be one that other hosts can reach, such as 10.0.0.50")
+      throw .badRequest(
+        "address must be a unicast IP address that other hosts can reach, such as 10.0.0.50")
     }
     var service = ServiceAddress(
       address, name: try named("name", name) ?? "\(address)", policy: policy)
     guard nodes.count <= 64, Set(nodes).count == nodes.count, !nodes.contains(NodeID(0)) else {
-      throw .badRequest("nodes names at most 64 members, each once")
+      throw .badRequest("nodes must name at most 64 members, each once")
     }
     service.nodes = nodes
     if let interface {
@@ -116,7 +117,7 @@ struct ServiceReader {
     service.check = try check()
     service.options = try options.options(of: service)
     if service.policy == .follow, service.check == nil {
-      throw .badRequest("an address with the policy follow needs a check that tells whom to follow")
+      throw .badRequest("an address with the policy follow needs a check, which selects the holder")
     }
     return service
   }
@@ -126,7 +127,8 @@ struct ServiceReader {
     guard interval >= .milliseconds(50), timeout >= .milliseconds(10), (1...100).contains(rise),
       (1...100).contains(fall)
     else {
-      throw .badRequest("interval is 50ms at least, timeout 10ms, rise and fall lie in 1 to 100")
+      throw .badRequest(
+        "interval must be at least 50ms, timeout at least 10ms, and rise and fall 1 to 100")
     }
     var check = HealthCheck(probe)
     check.interval = interval
@@ -139,7 +141,7 @@ struct ServiceReader {
   private func named(_ member: String, _ name: String?) throws(ClientError) -> String? {
     guard let name else { return nil }
     guard ServiceAddress.isName(name) else {
-      throw .badRequest("\(member) has 1 to 64 letters, digits, dots, dashes and underscores")
+      throw .badRequest("\(member) must have 1 to 64 letters, digits, dots, dashes and underscores")
     }
     return name
   }

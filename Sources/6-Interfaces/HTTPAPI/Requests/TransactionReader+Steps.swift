@@ -54,8 +54,8 @@ extension TransactionReader {
     switch (range == .all, isAll) {
     case (true, true), (false, false): break
     case (true, false):
-      throw .bad("this would delete every key: add \"all\":true if it should, or name a prefix")
-    case (false, true): throw .bad("give \"all\":true, or say which keys, not both")
+      throw .bad("this would delete every key: add \"all\":true to confirm, or give a prefix")
+    case (false, true): throw .bad("give \"all\":true, or a key range, not both")
     }
     return Delete(range: range, wantsPrevious: wantsPrevious)
   }
@@ -122,7 +122,7 @@ struct RangeMembers {
     }
     if let key {
       guard !key.isEmpty, prefix == nil, start == nil, end == nil else {
-        throw .bad("a key has at least one byte, and excludes prefix, start and end")
+        throw .bad("key must not be empty, or be combined with prefix, start or end")
       }
       return .key(key)
     }
@@ -131,6 +131,6 @@ struct RangeMembers {
     } catch {
       throw .refused(error)
     }
-    throw .bad("say which keys: key, prefix, or start and end")
+    throw .bad("give key, prefix, or start and end")
   }
 }

@@ -10,7 +10,7 @@ extension TransactionReader {
   ) throws(TransactionFault) {
     try scan { scanner throws(JSONFault) in try scanner.beginObject() }
     while let name = try scan({ scanner throws(JSONFault) in try scanner.nextMember() }) {
-      guard try body(&self, name) else { throw .bad("there is no member '\(name)' here") }
+      guard try body(&self, name) else { throw .bad("unknown field '\(name)'") }
     }
   }
 
@@ -28,7 +28,7 @@ extension TransactionReader {
   mutating func number(_ name: String, atMost most: UInt32) throws(TransactionFault) -> UInt32 {
     let number = try number()
     guard number >= 1, number <= most else {
-      throw .bad("\(name) must lie between 1 and \(most)")
+      throw .bad("\(name) must be between 1 and \(most)")
     }
     return UInt32(number)
   }

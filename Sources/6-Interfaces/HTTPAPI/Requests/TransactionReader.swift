@@ -29,7 +29,7 @@ struct TransactionReader {
       return transaction
     } catch {
       switch error {
-      case .json(let fault): throw .badRequest("the transaction cannot be read: \(fault)")
+      case .json(let fault): throw .badRequest("invalid transaction: \(fault)")
       case .refused(let error): throw error
       }
     }
@@ -73,7 +73,7 @@ struct TransactionReader {
         return true
       }
       guard let found = try reader.target(name) else { return false }
-      guard target == nil else { throw .bad("a comparison has one target, and no more") }
+      guard target == nil else { throw .bad("a comparison must have exactly one target") }
       target = found
       return true
     }
@@ -98,7 +98,9 @@ struct TransactionReader {
   private mutating func step(depth: Int) throws(TransactionFault) -> Transaction.Step {
     var step: Transaction.Step?
     try object { reader, name throws(TransactionFault) in
-      guard step == nil else { throw .bad("a step does one thing") }
+      guard step == nil else {
+        throw .bad("an operation must have only one of put, delete, range and txn")
+      }
       switch name {
       case "put": step = .put(try reader.put())
       case "delete": step = .delete(try reader.delete())
@@ -109,7 +111,7 @@ struct TransactionReader {
       return true
     }
     try count()
-    guard let step else { throw .bad("a step is put, delete, range or txn") }
+    guard let step else { throw .bad("an operation must be put, delete, range or txn") }
     return step
   }
 
@@ -137,7 +139,7 @@ extension Comparison.Relation {
     case "not_equal", "!=": self = .notEqual
     case "less", "<": self = .less
     case "greater", ">": self = .greater
-    default: throw .bad("a relation is equal, not_equal, less or greater")
+    default: throw .bad("relation must be equal, not_equal, less or greater")
     }
   }
 }

@@ -45,7 +45,7 @@ enum ElectionRoutes {
   ) throws(ClientError) -> Route.Question {
     let value = try LeaseWish(request.body, taking: [.value], limits).value
     guard !value.starts(with: "slots=".utf8) else {
-      throw .badRequest("value does not begin with slots=: that is a semaphore's")
+      throw .badRequest("value must not begin with slots=, which is reserved for semaphores")
     }
     let lock = try request.heldLock()
     return try request.serve(limits) {
@@ -60,7 +60,8 @@ extension ReplyForm {
   fileprivate static func leader(_ queue: LockQueue) -> ReplyForm {
     ReplyForm(.read) { reply, response throws(ClientError) in
       guard let leader = try queue.load(try reply.page()).entries.first else {
-        throw ClientError(.notFound, "nobody leads", outcome: .notApplied, retryable: true)
+        throw ClientError(
+          .notFound, "the election has no leader", outcome: .notApplied, retryable: true)
       }
       response.json.writeLeader(leader, of: queue.name)
     }

@@ -43,7 +43,7 @@ enum KeyRoutes {
       wantsPrevious: wantsPrevious)
     if let timeToLive = try request.span(.timeToLive) {
       guard put.lease == nil, request.fields.condition == nil else {
-        throw .badRequest("ttl gives the key a lease of its own: leave lease and conditions out")
+        throw .badRequest("ttl cannot be combined with lease, If-Match or If-None-Match")
       }
       guard timeToLive >= Limits.leaseMilliseconds else {
         throw .badRequest("ttl must be at least 1s; a number without a unit is in milliseconds")
@@ -77,7 +77,7 @@ enum KeyRoutes {
     _ condition: Condition, _ step: Transaction.Step, of request: Request, _ limits: Limits
   ) throws(ClientError) -> Command.Operation {
     guard !request.fields.hasForeignTag else {
-      throw .badRequest("If-None-Match is neither a revision nor *")
+      throw .badRequest("If-None-Match must be a revision or *")
     }
     if case .isNotAt(let known) = condition, known.count > limits.transactionOperations {
       throw .exceeds("transaction_operations", limits.transactionOperations)
@@ -105,7 +105,7 @@ enum KeyRoutes {
     let form = wantsRaw || request.fields.accepts.prefersBytes ? ReplyForm.value : .key
     if let after = try request.parameters.revision(.after) {
       guard revision == nil, request.fields.condition == nil else {
-        throw .badRequest("after waits for the key's next value: leave revision and conditions out")
+        throw .badRequest("after cannot be combined with revision, If-Match or If-None-Match")
       }
       return .wait(.awaitChange(query, after: after), form.orUnchanged)
     }
@@ -124,7 +124,7 @@ extension Request {
       var amount: Int64 = 1
       try scanner.beginObject()
       while let member = try scanner.nextMember() {
-        guard member == "by" else { throw .expected("only the member 'by'", at: 0) }
+        guard member == "by" else { throw .expected("only the field 'by'", at: 0) }
         amount = Int64(try scanner.readInt())
       }
       try scanner.finish()
@@ -250,6 +250,6 @@ extension ClientError {
   fileprivate static let noSuchKey = ClientError(
     .notFound, "the key does not exist", outcome: .notApplied, retryable: false)
   fileprivate static let conditionFailed = ClientError(
-    .compareFailed, "the condition does not hold; 'current' is the key as it stands",
+    .compareFailed, "the precondition failed; 'current' is the key's current state",
     outcome: .notApplied, retryable: false)
 }

@@ -102,7 +102,7 @@ extension Parameter {
 extension Request {
   fileprivate func namedLease() throws(ClientError) -> LeaseID {
     guard let number = Decimal.read(key), number > 0 else {
-      throw .badRequest("a lease is named by its number, as /v1/leases/4711")
+      throw .badRequest("the path needs a lease ID, such as /v1/leases/4711")
     }
     return LeaseID(number)
   }

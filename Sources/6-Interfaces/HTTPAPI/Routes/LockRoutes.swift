@@ -64,7 +64,7 @@ extension Request {
   /// The lock that the path names, held by whom `token` names.
   func heldLock() throws(ClientError) -> LockGuard {
     guard let token = try parameters.revision(.token) else {
-      throw .badRequest("token is missing: it came with the answer to the POST")
+      throw .badRequest("token is missing: pass the fencing token that the POST returned")
     }
     return LockGuard(name: key, token: token)
   }

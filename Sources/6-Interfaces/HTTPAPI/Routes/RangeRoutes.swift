@@ -53,11 +53,11 @@ enum RangeRoutes {
   ) throws(ClientError) -> Route.Question {
     let allowed: [Parameter] = [.keys, .consistency, .timeout]
     guard request.parameters.names.allSatisfy({ name in allowed.contains { $0.name == name } })
-    else { throw .badRequest("keys that are named are read as they are now, all of them") }
+    else { throw .badRequest("key can be combined only with consistency and timeout_ms") }
     guard keys.count <= Limits.keysAtOnce else {
       throw .exceeds("the number of keys in one read", Limits.keysAtOnce)
     }
-    guard !keys.contains([]) else { throw .badRequest("a key has at least one byte") }
+    guard !keys.contains([]) else { throw .badRequest("a key must not be empty") }
     return .ask(.examine(.keys(keys), try request.consistency()), .found)
   }
 
@@ -66,8 +66,8 @@ enum RangeRoutes {
     switch (range == .all, try request.parameters.flag(.all)) {
     case (true, true), (false, false): break
     case (true, false):
-      throw .badRequest("this would delete every key: add all=true if it should, or name a prefix")
-    case (false, true): throw .badRequest("give all=true, or say which keys, not both")
+      throw .badRequest("this would delete every key: add all=true to confirm, or give a prefix")
+    case (false, true): throw .badRequest("give all=true, or a key range, not both")
     }
     let wantsPrevious = try request.parameters.flag(.prev)
     let delete = Delete(range: range, wantsPrevious: wantsPrevious)

@@ -36,7 +36,7 @@ enum ServiceRoutes {
       #"`{"to":2}` moves the address once that node can hold it"#, for: .root
     ) { request, limits throws(ClientError) in
       guard let node = try request.number("to"), node > 0 else {
-        throw .badRequest(#"the body is {"to":N}, N being the node that is to get it"#)
+        throw .badRequest(#"the body must be {"to":N}, where N is the ID of the target node"#)
       }
       let move = ServiceOperation.move(try request.address(), to: NodeID(node))
       return try request.serve(limits, as: .serviceChanged) {
@@ -62,14 +62,14 @@ enum ServiceRoutes {
 extension Request {
   fileprivate func member() throws(ClientError) -> NodeID {
     guard let number = Decimal.read(key), number > 0 else {
-      throw .badRequest("a member is named by its number, as /v1/cluster/members/2/drain")
+      throw .badRequest("the path needs a member ID, such as /v1/cluster/members/2/drain")
     }
     return NodeID(number)
   }
 
   fileprivate func address() throws(ClientError) -> IPAddress {
     guard let address = IPAddress(String(decoding: key, as: UTF8.self)) else {
-      throw .badRequest("the path names an address, as /v1/addresses/10.0.0.50")
+      throw .badRequest("the path needs an IP address, such as /v1/addresses/10.0.0.50")
     }
     return address
   }

@@ -25,7 +25,7 @@ enum SnapshotRoutes {
       let position = LogPosition(term: Term(term), index: LogIndex(index))
       return SnapshotWish(position: position, offset: offset)
     case (nil, _), (_, nil):
-      throw .badRequest("say which snapshot: term= and index=, both; neither means the newest")
+      throw .badRequest("give both term and index, or neither for the latest snapshot")
     }
   }
 }

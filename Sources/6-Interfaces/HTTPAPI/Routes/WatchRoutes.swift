@@ -26,7 +26,7 @@ enum WatchRoutes {
     let start = try parameters.revision(.from)
     let from = seen?.next ?? start
     guard from.map({ $0.number > 0 }) ?? true else {
-      throw .badRequest("from_revision is a revision from 1 on")
+      throw .badRequest("from_revision must be at least 1")
     }
     let query = WatchQuery(
       range: try range(of: request), from: from, wantsPuts: !deletes, wantsDeletes: !puts,

@@ -68,7 +68,7 @@ enum WebSessionRoutes {
     case nil, .exists: expected = nil
     case .isAt(let revision): expected = revision
     case .absent, .isNotAt:
-      throw .badRequest("a session is changed with If-Match: REVISION, or without a condition")
+      throw .badRequest("the only precondition that a session supports is If-Match: REVISION")
     }
     return try request.serve(limits) {
       WebSessionService($0, request.writeOptions)
@@ -103,7 +103,7 @@ enum WebSessionRoutes {
     _ request: Request, _ limits: Limits
   ) throws(ClientError) -> Route.Question {
     guard let user = request.parameters[.user], !user.isEmpty else {
-      throw .badRequest("say whose sessions should end: user=NAME")
+      throw .badRequest("give user=NAME, whose sessions are to be deleted")
     }
     return try request.serve(limits) {
       WebSessionService($0, request.writeOptions).endAll(of: user, $1)
@@ -137,6 +137,6 @@ extension JSONWriter {
 
 extension ClientError {
   fileprivate static let sessionChanged = ClientError(
-    .compareFailed, "somebody else has changed the session; 'current' is what it is now",
+    .compareFailed, "another client has changed the session; 'current' is its current state",
     outcome: .notApplied, retryable: false)
 }

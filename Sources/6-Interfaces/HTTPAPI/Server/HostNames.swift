@@ -28,9 +28,10 @@ package struct HostNames: Sendable {
   /// - Parameter origin: the page for which a browser asks; nil when no browser does.
   func check(_ host: Authority?, _ origin: Authority?) throws(Refusal) {
     if let name = host?.name, !isOwn(name) {
-      let remedy = "ask by address or as localhost, or add the name to http.names in node.yaml"
+      let remedy = "use its IP address or localhost, or add the name to http.names in node.yaml"
       throw Refusal(
-        .badRequest("'\(name.prefix(80))' is no name of this node: \(remedy)"), status: 403)
+        .badRequest("'\(name.prefix(80))' is not an allowed host name of this node: \(remedy)"),
+        status: 403)
     }
     try Self.checkOrigin(host, origin)
   }
@@ -38,7 +39,7 @@ package struct HostNames: Sendable {
   /// A page of another server would come with the password that the browser knows.
   static func checkOrigin(_ host: Authority?, _ origin: Authority?) throws(Refusal) {
     guard origin == nil || origin == host else {
-      throw Refusal(.badRequest("a web page of another server may not ask this node"), status: 403)
+      throw Refusal(.badRequest("cross-origin requests are not allowed"), status: 403)
     }
   }
 

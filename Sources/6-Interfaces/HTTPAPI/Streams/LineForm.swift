@@ -70,6 +70,6 @@ struct LineForm: Sendable {
 
 extension ClientError {
   static let nothingCame = ClientError(
-    .timeout, "what was waited for did not happen; wait again", outcome: .notApplied,
+    .timeout, "the wait timed out; repeat the request to keep waiting", outcome: .notApplied,
     retryable: true)
 }

@@ -23,7 +23,7 @@ final class SecurityResponse: AnswerSource {
 
   func next(for connection: any PieceTaker) {
     guard let security = server.security, connection.isEncrypted else {
-      let error = ClientError.badRequest("this request needs an encrypted connection")
+      let error = ClientError.badRequest("this request needs TLS; use https://")
       return connection.take(.instead(.refusal(Refusal(error))))
     }
     self.connection = connection

@@ -1,9 +1,15 @@
 internal import ClientProtocol
 
 /// Why a reply could not be understood; see `ReplyReader`.
-enum ReplyFault: Error, Equatable, Sendable {
+enum ReplyFault: Error, Equatable, Sendable, CustomStringConvertible {
   /// Not the document that this request is answered with, or not all of it.
   case malformed(String)
+
+  var description: String {
+    switch self {
+    case .malformed(let cause): "invalid response: \(cause)"
+    }
+  }
 }
 
 /// How one attempt failed: the error as the caller would see it, and what the next attempt must
@@ -38,7 +44,7 @@ struct AttemptFailure: Error, Sendable {
       isTLSRejection = true
     case .lost(let why):
       error = ClientError(
-        .connectionLost, "\(endpoint): \(why) before the reply was whole",
+        .connectionLost, "\(endpoint): \(why) before the response was complete",
         outcome: .unknown, retryable: true)
     case .timedOut:
       error = ClientError(
@@ -47,7 +53,7 @@ struct AttemptFailure: Error, Sendable {
     case .replyTooLarge:
       error = ClientError(
         .tooLarge,
-        "\(endpoint) replied more than \(Limits.replyBytes) bytes: ask for smaller pages",
+        "\(endpoint) sent more than \(Limits.replyBytes) bytes: request smaller pages",
         outcome: .unknown, retryable: false)
     }
   }
@@ -86,7 +92,7 @@ struct AttemptFailure: Error, Sendable {
   /// What a bare status still promises. Something other than a node may have answered (a proxy), so
   /// only statuses that mean "refused before anything was done" count as not applied.
   private static func withoutDocument(status: Int, at endpoint: Endpoint) -> ClientError {
-    let message = "\(endpoint) answered \(status) without saying why"
+    let message = "\(endpoint) responded with HTTP \(status) and no error body; is it a Quoin node?"
     switch status {
     case 429:
       return ClientError(.overloaded, message, outcome: .notApplied, retryable: true)

@@ -104,7 +104,7 @@ extension HeldLock {
     guard let result else {
       try Task.checkCancellation()
       throw ClientError(
-        .lockLost, "the lock was lost while it was needed: somebody else may have it by now",
+        .lockLost, "the lock was lost, and another client may hold it now",
         outcome: .unknown, retryable: false)
     }
     try? await release()

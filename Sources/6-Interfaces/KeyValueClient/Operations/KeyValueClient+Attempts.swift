@@ -187,7 +187,7 @@ extension KeyValueClient {
     } catch {
       if case .tlsRejected = error { throw error }
       // The request itself has not left: another node may be asked.
-      throw .notSent("\(connection.endpoint) accepts connections and says nothing")
+      throw .notSent("\(connection.endpoint) accepts connections but does not respond")
     }
     let watch = Task { await self.close(connection, whenSilent: node) }
     let waiting = connection.send(request, timeout: TimeAmount(patience))
@@ -200,7 +200,7 @@ extension KeyValueClient {
         connection.close()
       }
     } catch {
-      throw error as? ExchangeFailure ?? .lost("\(error)")
+      throw error as? ExchangeFailure ?? .lost(error.inFewWords)
     }
   }
 
@@ -256,7 +256,7 @@ extension Connection {
     } catch let failure as ExchangeFailure {
       throw failure
     } catch {
-      throw .lost("\(error)")
+      throw .lost(error.inFewWords)
     }
   }
 }

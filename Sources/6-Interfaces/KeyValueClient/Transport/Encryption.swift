@@ -6,6 +6,9 @@ internal import Synchronization
 
 /// Encrypts the connections of a client.
 package final class Encryption: Sendable {
+  /// Ends the error for a server certificate that cannot be verified.
+  package static let untrustedAdvice = "pass the cluster's CA with --cacert"
+
   private let settings: @Sendable () -> ClientEncryption
   private let cached = Mutex<(ClientEncryption, Result<NIOSSLContext, any Error>)?>(nil)
 
@@ -23,6 +26,8 @@ package final class Encryption: Sendable {
       return nil
     } catch NIOSSLError.failedToLoadPrivateKey {
       return "the key does not belong to the client certificate"
+    } catch NIOSSLError.failedToLoadCertificate {
+      return "a certificate cannot be used for TLS"
     } catch {
       return error.inFewWords
     }
@@ -134,7 +139,7 @@ private final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHan
 extension Error {
   /// Why a TLS handshake was rejected; nil for any other error, such as a broken connection.
   var tlsRejection: String? {
-    let otherName = "its certificate is made for another name or address"
+    let otherName = "its certificate is not valid for this host name or address"
     if let error = self as? NIOSSLExtraError, error == .failedToValidateHostname {
       return otherName
     }
@@ -145,13 +150,15 @@ extension Error {
     let text = "\(self)"
     func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
     if mentions("WRONG_VERSION_NUMBER", "HTTP_REQUEST") {
-      return "it does not speak TLS: write http://, and give no CA or client certificate"
+      return "it does not speak TLS: use http://, and give no CA or client certificate"
     }
     if mentions("CERTIFICATE_VERIFY_FAILED") {
-      return "its certificate has expired, or is not signed by a CA that this client trusts: name "
-        + "the cluster's CA (--cacert)"
+      return "its certificate has expired, or is not signed by a CA that this client trusts: "
+        + Encryption.untrustedAdvice
     }
-    if mentions("CERTIFICATE_REQUIRED") { return "it asks for a certificate (--cert and --key)" }
+    if mentions("CERTIFICATE_REQUIRED") {
+      return "it requires a client certificate (--cert and --key), or this is its peer port"
+    }
     if mentions("ALERT_CERTIFICATE_EXPIRED") {
       return "the client certificate has expired: replace it (--cert and --key)"
     }

@@ -1,6 +1,7 @@
 internal import Glibc
 internal import NIOCore
 internal import NIOPosix
+internal import NIOSSL
 
 extension SocketAddress {
   /// Installers give a machine's own name a loopback address (/etc/hosts), where nobody listens who
@@ -25,13 +26,14 @@ extension Error {
       guard let first = error.connectionErrors.first else { return "no address" }
       return first.error.inFewWords + first.target.loopbackHint(behind: error.host)
     case let error as IOError:
-      return strerror(error.errnoCode).map { String(cString: $0) } ?? "errno \(error.errnoCode)"
+      return String(cString: strerror(error.errnoCode))
     case let error as ChannelError:
-      if case .connectTimeout = error { return "no answer" }
-      return "\(error)"
-    case let failure as ExchangeFailure:
-      if case .notSent(let reason) = failure { return reason }
-      return "\(failure)"
+      if case .connectTimeout = error { return "connection timed out" }
+      return "the connection is closed"
+    case let error as NIOSSLError where error == .uncleanShutdown:
+      return "the server closed the connection"
+    case is NIOSSLError, is BoringSSLError, is NIOSSLExtraError:
+      return "TLS error; check that this is a node's client port"
     default: return "\(self)"
     }
   }

@@ -13,3 +13,13 @@ package enum ExchangeFailure: Error, Equatable, Sendable {
   /// The reply is longer than `Limits.replyBytes`; its effect is unknown.
   case replyTooLarge
 }
+
+extension ExchangeFailure: CustomStringConvertible {
+  package var description: String {
+    switch self {
+    case .notSent(let cause), .tlsRejected(let cause), .lost(let cause): cause
+    case .timedOut: "the request timed out"
+    case .replyTooLarge: "the response is too large"
+    }
+  }
+}

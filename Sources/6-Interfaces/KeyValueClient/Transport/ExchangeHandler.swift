@@ -67,7 +67,9 @@ final class ExchangeHandler: ChannelDuplexHandler {
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     switch unwrapInboundIn(data) {
     case .head(let head):
-      guard !waiting.isEmpty else { return end(context, .lost("a reply that nobody asked for")) }
+      guard !waiting.isEmpty else {
+        return end(context, .lost("the server sent an unsolicited response"))
+      }
       if !head.isKeepAlive { closesAfterReply = true }
       partial = HTTPReply(
         status: Int(head.status.code),

@@ -11,7 +11,11 @@ struct AddressObstacle {
     guard found != reason else { return }
     reason = found
     offer(.addressObstacle(found))
-    guard let found else { return log.notice("could hold the cluster's address now") }
-    log.error("could not hold the cluster's address: \(found). Votes and serves, and looks again")
+    guard let found else { return log.notice("this node can hold the VIP again") }
+    log.error(
+      """
+      this node cannot hold the VIP: \(found). It still votes and serves clients, and keeps \
+      checking
+      """)
   }
 }

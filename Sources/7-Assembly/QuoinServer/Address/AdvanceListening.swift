@@ -1,3 +1,4 @@
+import Glibc
 import HTTPAPI
 import NIOCore
 import NetworkTypes
@@ -33,7 +34,8 @@ final class AdvanceListening {
   /// Completes after the first attempt, whatever came of it.
   func start() -> EventLoopFuture<Void> {
     server.standBy(on: addresses).assumeIsolated().map { self.ended(nil) }.flatMapErrorThrowing {
-      self.ended("cannot listen on its port: \($0)")
+      let cause = ($0 as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\($0)"
+      self.ended("cannot listen on its port: \(cause)")
     }.nonisolated()
   }
 

@@ -79,7 +79,7 @@ final class GuardedAddress: NodeAddress {
       if let refusal { offer(.address(.refused(term, refusal))) }
     case .renew(let term, let until): host.renew(term, until: until)
     case .release:
-      if server.holdsVirtualAddress { log.notice("gives the address up") }
+      if server.holdsVirtualAddress { log.notice("releasing the VIP") }
       server.resetVirtualAddress()
       if host.held == nil, let term = host.term { offer(.address(.refused(term, .busy))) }
       return host.leaseEnd == nil ? nil : host.release(host.term ?? .zero)
@@ -99,15 +99,15 @@ final class GuardedAddress: NodeAddress {
     case .changed, .released: break
     case .claimed(let term):
       server.admitToVirtualAddress()
-      log.notice("holds the address in term \(term.number)")
+      log.notice("holds the VIP in term \(term.number)")
       offer(.address(.claimed(term)))
     case .refused(let term, let refusal):
-      log.info("the guard refused the address in term \(term.number): \(refusal.sentence)")
+      log.info("vipguard rejected the VIP claim in term \(term.number): \(refusal.sentence)")
       offer(.address(.refused(term, refusal)))
     case .lost(let term, let loss):
       server.resetVirtualAddress()
       guard let term else { return }
-      log.error("lost the address of term \(term.number): \(loss)")
+      log.error("lost the VIP in term \(term.number): \(loss)")
       offer(.address(.lost(term, loss)))
     case .disconnected(let held, let claiming):
       server.resetVirtualAddress()
@@ -127,12 +127,12 @@ final class GuardedAddress: NodeAddress {
   private func logTier(_ tier: GuardTier, of place: GuardHello.Place) {
     let name = "\(place.address) on \(place.interface)"
     guard case .lifetimeOnly(let reason) = tier else {
-      return log.info("the guard is ready for \(name): gate and lifetime")
+      return log.info("vipguard is ready for \(name), fenced by nftables and address expiry")
     }
     log.warning(
       """
-      the guard has no gate for \(name), \(reason): a frozen holder keeps it for up to \
-      \(hello.lifetimeSeconds) s longer
+      vipguard has no nftables fence for \(name) (\(reason)): a frozen holder keeps the VIP for \
+      up to \(hello.lifetimeSeconds) s longer
       """)
   }
 

@@ -75,7 +75,8 @@ final class HookedAddress: NodeAddress {
     report.endpoints = plan.endpoints.map(\.description)
     report.tier = .command
     report.remark =
-      obstacle.reason ?? "\(program) moves it; a frozen holder keeps it until the next claim"
+      obstacle.reason
+      ?? "\(program) moves the VIP, without fencing: a frozen holder keeps it until the next claim"
     report.heldTerm = pendingClaims == 0 ? term : nil
     report.leaseLeftMilliseconds = report.heldTerm.map { _ in
       leaseEnd.since(BootClock.now()).milliseconds
@@ -118,7 +119,7 @@ final class HookedAddress: NodeAddress {
     pendingClaims -= 1
     guard pendingClaims == 0, let term else { return }
     server.admitToVirtualAddress()
-    log.notice("holds the address in term \(term.number), says \(program)")
+    log.notice("holds the VIP in term \(term.number), claimed with \(program)")
     offer(.address(.claimed(term)))
   }
 

@@ -50,7 +50,7 @@ final class LoopbackAddress: NodeAddress {
     report.mode = .loopback
     report.endpoints = [host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"]
     report.tier = .loopback
-    report.remark = "on one machine; a frozen holder keeps it"
+    report.remark = "loopback mode has no fencing: a frozen holder keeps the VIP"
     report.heldTerm = held
     return report
   }
@@ -59,20 +59,20 @@ final class LoopbackAddress: NodeAddress {
     guard let address, let endpoint else { return nil }
     switch action {
     case .release:
-      if server.holdsVirtualAddress { log.notice("gives the address \(address) up") }
+      if server.holdsVirtualAddress { log.notice("releasing the VIP \(endpoint)") }
       held = nil
       server.closeVirtualAddress()
     case .claim(let term, _):
       server.openVirtualAddress(address).assumeIsolated().whenComplete { result in
         switch result {
         case .success:
-          self.log.notice("holds the address \(address) in term \(term.number)")
+          self.log.notice("holds the VIP \(endpoint) in term \(term.number)")
           self.held = term
           self.offer(.address(.claimed(term)))
         case .failure(let error):
-          self.log.debug("cannot take the address \(address) yet: \(error)")
           let isTaken = (error as? IOError)?.errnoCode == EADDRINUSE
           let reason = "\(StartFault.bind("vip.address", endpoint, error))"
+          self.log.debug("cannot acquire the VIP yet: \(reason)")
           self.offer(.address(.refused(term, isTaken ? .busy : .unavailable(reason))))
         }
       }

@@ -164,7 +164,7 @@ struct Bootstrap: Sendable {
     defer { client.close() }
     let node = try await client.node()
     guard node.id == place.id else {
-      throw CommandFailure("it calls itself node \(node.id.number): its cluster.founders differ")
+      throw CommandFailure("it identifies as node \(node.id.number): its cluster.founders differ")
     }
     if let cluster = node.cluster { return .member(of: cluster) }
     guard let state = node.founding else { throw CommandFailure("it is not a founder") }

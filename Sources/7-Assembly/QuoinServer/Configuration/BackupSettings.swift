@@ -17,11 +17,11 @@ struct BackupSettings: Hashable, Sendable {
     guard keys.contains(where: { values[$0] != nil }) else { return nil }
     let directory = try values.required(.backupTo)
     guard directory.hasPrefix("/") else {
-      throw .unusable(.backupTo, directory, "a path from the root, as /var/backups/quoin")
+      throw .unusable(.backupTo, directory, "an absolute path, such as /var/backups/quoin")
     }
     let (every, keep) = (values[.backupEvery] ?? "24h", values[.backupKeep] ?? "7")
     guard let span = HistoryLimit.age(every) else {
-      throw .unusable(.backupEvery, every, "a time such as 30m, 6h or 1d")
+      throw .unusable(.backupEvery, every, "a duration such as 30m, 6h or 1d")
     }
     guard let count = Int(keep), count > 0 else {
       throw .unusable(.backupKeep, keep, "a number of snapshots, 1 or more")

@@ -28,8 +28,8 @@ enum DataDirectory {
     guard !holdsNode(named) else {
       throw .unusable(
         .nodeData, named,
-        "one of two directories: the file lies in another node's data, \(own); name the one that "
-          + "is meant with \(ConfigurationKey.nodeData.flag)")
+        "a single directory, but the configuration file is in another node's data directory, "
+          + "\(own); choose one with \(ConfigurationKey.nodeData.flag)")
     }
     return named
   }

@@ -98,7 +98,7 @@ package struct NodeConfiguration: Sendable {
     }
     auditFile = values[.auditFile]
     if let auditFile, !auditFile.hasPrefix("/") {
-      throw .unusable(.auditFile, auditFile, "a path from the root, as /var/log/quoin/audit.log")
+      throw .unusable(.auditFile, auditFile, "an absolute path, such as /var/log/quoin/audit.log")
     }
   }
 
@@ -142,7 +142,7 @@ package struct NodeConfiguration: Sendable {
   ) throws(ConfigurationFault) -> HostNames {
     let names = values.list(.httpNames)
     for name in names ?? [] where name.isEmpty || name.contains(where: { ":/ ".contains($0) }) {
-      throw .unusable(.httpNames, name, "names of hosts without a port, such as kv.example.com")
+      throw .unusable(.httpNames, name, "host names without a port, such as kv.example.com")
     }
     return HostNames((names ?? []) + own, holdOnNetworks: names != nil)
   }

@@ -62,7 +62,7 @@ enum VirtualAddress: Hashable, Sendable {
       else {
         throw .unusable(
           .vipAddress, list.joined(separator: ", "),
-          "an address of the loopback range alone, such as 127.0.0.100:7379, in mode loopback")
+          "a single loopback address, such as 127.0.0.100:7379, in mode loopback")
       }
       self = .loopback(endpoint)
     case "interface":
@@ -119,18 +119,18 @@ enum VirtualAddress: Hashable, Sendable {
       guard !own.isUnspecified else {
         throw .contradiction(
           .listenClient, .vipAddress,
-          "a wildcard at port \(port) leaves no room for the address: name this node's own address")
+          "a wildcard at port \(port) conflicts with the VIP: use this node's own address")
       }
       guard !addresses.contains(own) else {
         throw .contradiction(
-          .listenClient, .vipAddress, "\(own) is the cluster's: name this node's own address")
+          .listenClient, .vipAddress, "\(own) is the VIP: use this node's own address")
       }
     }
     return plan
   }
 
   private static func address(_ text: String) throws(ConfigurationFault) -> IPAddress {
-    let expected = "an address with its full length, such as 10.77.0.100/32 or fd00::100/128"
+    let expected = "a host address, such as 10.77.0.100/32 or fd00::100/128"
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
     guard let address = parts.first.flatMap({ IPAddress(String($0)) }) else {
       throw .unusable(.vipAddress, text, expected)
@@ -138,7 +138,7 @@ enum VirtualAddress: Hashable, Sendable {
     let full = address.bytes.count * 8
     if parts.count == 2, parts[1] != "\(full)" {
       // A shorter one would bring a route, and its end the node's own address.
-      throw .unusable(.vipAddress, text, "/\(full): an address alone, not a network")
+      throw .unusable(.vipAddress, text, "/\(full): a single address, not a network")
     }
     guard !address.isLoopback, !address.isMulticast, !address.isUnspecified else {
       throw .unusable(.vipAddress, text, "an address that other hosts can reach")

@@ -70,9 +70,9 @@ final class ClientGateway: RequestPort {
     let lag = replica.lag
     let lack =
       if lag > 0 {
-        "\(lag) entries that the cluster committed are not applied here"
+        "\(lag) committed entries are not applied yet"
       } else if hasLeader, !replica.hasAppliedInTerm {
-        "nothing of the present leader is applied here yet"
+        "no entry of the current leader is applied yet"
       } else {
         ""
       }
@@ -94,7 +94,7 @@ final class ClientGateway: RequestPort {
         .init(
           name: "state", isPassed: replica.state.core.stateIsSound,
           detail: replica.state.core.stateIsSound
-            ? "" : "the state is damaged, and is being replaced by another node's"),
+            ? "" : "the state is corrupt, and is being replaced by another node's snapshot"),
         .init(
           name: "disk", isPassed: !replica.isDiskFull && !replica.isDiskHung,
           detail: replica.isDiskFull
@@ -107,12 +107,12 @@ final class ClientGateway: RequestPort {
     guard let membership = replica.state.core.membership else {
       return .init(
         name: "member", isPassed: false,
-        detail: "this disk is new and waits for the leader to fill it. " + WaitingPort.remedy)
+        detail: "the data directory is new, and waits for the leader's data. " + WaitingPort.remedy)
     }
     let isMember = membership.members[replica.state.settings.id] != nil && !replica.state.isRemoved
     return .init(
       name: "member", isPassed: isMember,
-      detail: isMember ? "" : "this node is no member of the cluster (any more): stop it")
+      detail: isMember ? "" : "this node is not a member of the cluster: stop it, or add it")
   }
 
   func holds(_ name: String) -> Bool? {
@@ -124,7 +124,7 @@ final class ClientGateway: RequestPort {
   var addressReport: AddressReport {
     var report = address?.report ?? AddressReport()
     if let reason = replica?.replica.addressAbsence {
-      report.remark = "leads, and does not get the address: \(reason)"
+      report.remark = "is leader but cannot acquire the VIP: \(reason)"
     }
     return report
   }

@@ -156,12 +156,15 @@ final class Node: RunningNode {
       self.relocation?.start()
       self.gateway.reporter?.start()
       self.log.notice(
-        "serves clients at \(self.configuration.client), members at \(self.configuration.peer)")
+        """
+        serves clients at \(self.configuration.client) and peers at \
+        \(self.configuration.peer)
+        """)
     }.nonisolated()
   }
 
   func stop() {
-    log.notice("stops: hands over first")
+    log.notice("shutting down after handing over leadership and addresses")
     replica.offer(.stop)
   }
 
@@ -180,11 +183,11 @@ final class Node: RunningNode {
     if memory.isShort {
       log.error(
         """
-        takes \(used >> 20) MiB of memory, the limit is \(memory.limitInForce >> 20) MiB \
-        (memory.limit): while it leads, only deletions and compactions are taken
+        memory use is \(used >> 20) MiB, and memory.limit is \(memory.limitInForce >> 20) MiB: as \
+        leader, this node accepts only deletions and compactions
         """)
     } else {
-      log.notice("has memory again: takes everything")
+      log.notice("memory use is below memory.limit again: accepting all writes")
     }
   }
 
@@ -240,7 +243,7 @@ extension Node: PeerHubDelegate {
   }
   func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {
     gateway.reporter?.rejections[peer] = nil
-    log.info("is connected to node \(peer.number)")
+    log.info("connected to node \(peer.number)")
   }
   func peerHub(
     _ hub: PeerHub, met peer: NodeID, on disk: DiskIncarnation, understanding level: Level
@@ -264,12 +267,13 @@ extension Node: PeerHubDelegate {
       replica.offer(.rejected(by: peer))
       log.error(
         """
-        node \(peer.number) says that this node is no member of the cluster: it was removed, and \
-        may be stopped. To bring it back: kvctl member add \(configuration.id.number)
+        node \(peer.number) reports that this node was removed from the cluster; stop it, or \
+        add it again: kvctl member add \(configuration.id.number)
         """)
-    case .refused(.duplicateNode): log.error("node \(peer.number) refuses this node: \(failure)")
+    case .refused(.duplicateNode):
+      log.error("node \(peer.number) reports a duplicate node ID: \(failure)")
     case .refused, .unsuitable, .unreachable:
-      log.warning("is not connected to node \(peer.number): \(failure)")
+      log.warning("no connection to node \(peer.number): \(failure)")
     }
   }
 }
@@ -279,18 +283,16 @@ extension ReplicaFault {
   var sentence: String {
     switch self {
     case .diverged(let index):
-      "no quorum shares a state at index \(index.number): nobody can say what is right; "
-        + "compare the disks with `kvctl recover plan`"
+      "the nodes' states differ at index \(index.number), and no quorum agrees on one; compare "
+        + "the disks with `kvctl recover plan`"
     case .unknownLevel(let level, let index):
-      "the cluster is on \(level) since index \(index.number), which this program does not know: "
-        + "start a newer one; the data is untouched"
+      "the cluster is on \(level) since index \(index.number), which this binary does not "
+        + "support: upgrade it; the data is untouched"
     case .oldCopy(let copy):
       """
-      this data directory is older than what the node promised with it: its log ends at index \
-      \(copy.end.number), and the leader counts on everything up to \
-      \(copy.acknowledged.number). Was a copy of the directory put back, or does the disk forget \
-      what it synced? The node begins again without a vote, and gets it back from the leader once \
-      it has caught up
+      this data directory has lost acknowledged entries: its log ends at index \
+      \(copy.end.number), but it acknowledged \(copy.acknowledged.number). Was an old copy \
+      restored, or does the disk ignore fsync? The node does not vote until it has caught up
       """
     }
   }

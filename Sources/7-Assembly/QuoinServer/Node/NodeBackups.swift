@@ -74,7 +74,7 @@ final class NodeBackups {
     command?.poll(version, now: loop.now)
     let stale = secondsUnconfirmed > Backups.Limits.unconfirmedSeconds ? Self.staleCause : nil
     let now = workers.report.failure ?? command?.failure ?? stale
-    if let now, now != failure { log.error("backups to \(directory) fail: \(now)") }
+    if let now, now != failure { log.error("backups to \(directory) are failing: \(now)") }
     if now == nil, failure != nil { log.notice("backups to \(directory) work again") }
     if now != failure { failureChanged(now) }
     failure = now

@@ -173,10 +173,10 @@ final class NodeService: Sendable {
   private func warnOfCopy() {
     log.error(
       """
-      the data directory \(configuration.data) was copied to where it is. If the node ran on after \
-      the copy was made, writes that it acknowledged since are missing here, and are lost if no \
-      other node that runs has them: stop this node, empty the directory and start it again, and \
-      the leader fills it. If all nodes were stopped when they were copied, nothing is missing
+      the data directory \(configuration.data) was copied to this location. If the node kept \
+      running after the copy was made, it lacks writes that it acknowledged, which can lose them: \
+      stop this node, empty the directory and start it again to resynchronize it. If all nodes \
+      were stopped during the copy, no action is needed
       """)
   }
 
@@ -256,8 +256,8 @@ final class NodeService: Sendable {
       if !files.passesPageCache("lock") {
         log.warning(
           """
-          the file system of \(configuration.data) does not let the log pass the page cache \
-          (O_DIRECT): it serves all the same, and each write costs more; ext4 and XFS let it
+          the file system of \(configuration.data) does not support O_DIRECT, so writes are \
+          slower; ext4 and XFS support it
           """)
       }
       let store =

@@ -41,7 +41,7 @@ final class Relocation {
   }
 
   func start() {
-    log.notice("looks for members at the addresses of \(files.root)/addresses")
+    log.notice("using the member addresses in \(files.root)/addresses")
     look()
   }
 
@@ -71,7 +71,7 @@ final class Relocation {
     }
     guard pending.isEmpty || index != first else { return }
     stop()
-    log.notice("the membership says where the members are")
+    log.notice("the new member addresses are committed")
     let (files, log) = (files, log)
     // It waits for the disk.
     NIOThreadPool.singleton.submit { _ in

@@ -13,11 +13,12 @@ enum StartFault: Error, CustomStringConvertible {
   var description: String {
     switch self {
     case .otherNode(let directory, let holds, let wanted):
-      "\(directory) belongs to node \(holds.number), but node.id is \(wanted.number): "
-        + "one of the two is wrong; nothing was changed"
+      "\(directory) belongs to node \(holds.number), but node.id is \(wanted.number): correct "
+        + "node.id or node.data; nothing was changed"
     case .addressTaken(let key, let endpoint, let reason):
       "cannot listen on \(endpoint) (\(key)): \(reason)"
-    case .badAddress(let key, let endpoint): "\(key): \(endpoint) is no IP address"
+    case .badAddress(let key, let endpoint):
+      "\(key): \(endpoint) is neither an IP address nor a resolvable name"
     case .unusable(let what, let reason): "\(what) cannot be used: \(reason)"
     case .failed(let reason): "\(reason); the node has stopped and acknowledged nothing more"
     }
@@ -34,6 +35,7 @@ enum StartFault: Error, CustomStringConvertible {
 
   /// The words for a failed bind.
   static func bind(_ key: String, _ endpoint: Endpoint, _ error: any Error) -> StartFault {
+    if error is SocketAddressError { return .badAddress(key, endpoint) }
     guard let error = error as? IOError else {
       return .addressTaken(key, endpoint, reason: "\(error)")
     }

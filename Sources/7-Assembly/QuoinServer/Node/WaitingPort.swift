@@ -6,12 +6,11 @@ import RaftTypes
 /// Answers for a node that has nothing to answer from.
 final class WaitingPort: CallPort, RequestPort {
   static let remedy =
-    "This node belongs to no cluster and never founds one by itself. "
-    + "A new cluster: `kvctl cluster init`. A new member: `kvctl member add`. A member that lost "
-    + "its disk: while a majority of the voters lives, their leader fills this one by itself; when "
-    + "a majority was lost, bring their disks back, or see what the remaining nodes have with "
-    + "`kvctl recover plan`. An old copy of a directory is no disk: what was written since is lost "
-    + "with it."
+    "This node is waiting to join a cluster, and never creates one itself. To create one, use "
+    + "`kvctl setup` or `kvctl cluster init`; to add this node, `kvctl member add`. A member "
+    + "that lost its disk is resynchronized automatically while the others have a quorum; "
+    + "without one, see `kvctl recover plan`. Do not restore an old copy of the directory: "
+    + "that can lose acknowledged writes."
 
   private let configuration: NodeConfiguration
   private let disk: DiskIncarnation

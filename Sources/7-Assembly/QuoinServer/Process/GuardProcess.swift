@@ -15,7 +15,7 @@ enum GuardProcess {
     guard let program = Executable.neighbour("vipguard"), Executable.isThere(program) else {
       throw .unusable(
         "vip.guard",
-        reason: "no guard listens at \(socket), and there is no vipguard beside kvnode to start")
+        reason: "no vipguard listens at \(socket), and none is installed next to kvnode")
     }
     let process: ChildProcess
     do throws(SpawnError) {
@@ -29,7 +29,7 @@ enum GuardProcess {
     for _ in 0..<200 {
       if GuardLink.answers(at: socket) { return }
       guard process.exitStatus() == nil else {
-        throw .unusable("vip.guard", reason: "\(program) has ended; its last words say why")
+        throw .unusable("vip.guard", reason: "\(program) has exited; see its log output")
       }
       usleep(10_000)
     }

@@ -17,13 +17,13 @@ package enum ProcessUser {
       try startGuard(configuration, for: user)
     } catch {
       // Without a guard the node still votes and stores data.
-      warn("\(error): goes on without a guard")
+      warn("\(error); continuing without vipguard")
     }
     try become(name)
     // Every way back must be shut: capabilities(7), with setuid(2) leaving all three ids.
     if user != 0, setuid(0) == 0 {
       throw StartFault.unusable(
-        "node.user", reason: "this process became \(name) and could return to root")
+        "node.user", reason: "this process switched to \(name) but could still regain root")
     }
     if user != 0 { try startOver() }
   }
@@ -70,12 +70,13 @@ package enum ProcessUser {
     // By its path, so that it keeps its name in ps(1).
     if let path = Executable.own { execv(path, words) }
     throw StartFault.unusable(
-      "node.user", reason: "cannot start over: \(String(cString: strerror(errno)))")
+      "node.user", reason: "cannot re-execute kvnode: \(String(cString: strerror(errno)))")
   }
 
   private static func find(_ name: String) throws(StartFault) -> (uid_t, gid_t) {
     guard let entry = getpwnam(name)?.pointee else {
-      throw StartFault.unusable("node.user", reason: "no user is called \(name): see getent passwd")
+      throw StartFault.unusable(
+        "node.user", reason: "user \(name) does not exist: see getent passwd")
     }
     return (entry.pw_uid, entry.pw_gid)
   }

@@ -77,7 +77,7 @@ final class NodeSecurity {
     certificates = look.certificates
     if look.modes != modes {
       modes = look.modes
-      log.notice("encrypts connections: clients \(modes.clients), members \(modes.members)")
+      log.notice("TLS mode: clients \(modes.clients), members \(modes.members)")
       apply()
     }
     hub?.encryptOpenLinks()
@@ -100,17 +100,18 @@ final class NodeSecurity {
   private func complain(_ fault: String) {
     guard fault != lastFault else { return }
     lastFault = fault
-    log.error("connections stay as they are: \(fault)")
+    log.error("cannot change the TLS mode: \(fault)")
   }
 
   private func tell(_ note: NodeCertificates.Note) {
     switch note {
-    case .renewed(let end): log.info("has a new certificate, valid until \(Self.day(end))")
-    case .reloaded: log.notice("uses the new files of certificates and keys")
+    case .renewed(let end):
+      log.info("renewed this node's certificate, valid until \(Self.day(end))")
+    case .reloaded: log.notice("reloaded the certificates and keys")
     case .ending(let what, let end):
-      log.error("\(what) is valid until \(Self.day(end)) only: replace it, no restart is needed")
+      log.error("\(what) expires on \(Self.day(end)): replace it; no restart is needed")
     case .unusable(let fault):
-      log.error("goes on with the certificates it has, because new ones are unusable: \(fault)")
+      log.error("keeping the current certificates, because the new ones are invalid: \(fault)")
     }
   }
 
@@ -126,9 +127,9 @@ final class NodeSecurity {
     guard !open.isEmpty else { return }
     log.warning(
       """
-      whoever can reach \(open.map { "\($0.1)" }.joined(separator: " or ")) can read and write \
+      anyone who can reach \(open.map { "\($0.1)" }.joined(separator: " or ")) can read and write \
       everything: connections of \(open.map(\.0).joined(separator: " and ")) are not encrypted. \
-      kvctl cluster secure changes that without an interruption
+      Enable TLS without downtime with kvctl cluster secure
       """)
   }
 

@@ -38,7 +38,7 @@ struct SecurityLook: Sendable {
     notes = current.refresh(since: since, hosts: hosts, at: Date())
     guard modes.members == .off || current.hasAuthority else {
       throw CertificateFault(
-        "tls.members needs the cluster's authority in \(folder.path): kvctl cluster secure makes it"
+        "tls.members needs the cluster's CA in \(folder.path): create it with kvctl cluster secure"
       )
     }
     certificates = current

@@ -116,9 +116,7 @@ final class HealthChecker {
       .whenComplete { result in
         switch result {
         case .failure(let error):
-          let number = (error as? IOError)?.errnoCode
-          let reason = number.flatMap { strerror($0) }.map { String(cString: $0) } ?? "\(error)"
-          self.ended(run, "nobody answers at \(host):\(port): \(reason)")
+          self.ended(run, "nobody answers at \(host):\(port): \(Self.cause(of: error))")
         case .success(let channel):
           guard run == self.run, self.isRunning else { return channel.close(promise: nil) }
           self.channel = channel
@@ -126,6 +124,18 @@ final class HealthChecker {
           channel.writeAndFlush(ByteBuffer(string: request), promise: nil)
         }
       }
+  }
+
+  /// A connection error without the internals of NIO and BoringSSL.
+  private static func cause(of error: any Error) -> String {
+    switch error {
+    case let error as IOError: String(cString: strerror(error.errnoCode))
+    case ChannelError.connectTimeout: "connection timed out"
+    case is ChannelError, NIOSSLError.uncleanShutdown: "closed by the service"
+    case is NIOSSLError, is BoringSSLError:
+      "TLS error; if the service uses plain HTTP, check http://"
+    default: "\(error)"
+    }
   }
 
   /// Reads the status line of an HTTP reply (RFC 9112 §4).
@@ -150,7 +160,7 @@ final class HealthChecker {
     func channelInactive(context: ChannelHandlerContext) { ended("the connection ended early") }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-      ended("the connection broke: \(error)")
+      ended("the connection broke: \(HealthChecker.cause(of: error))")
       context.close(promise: nil)
     }
   }
