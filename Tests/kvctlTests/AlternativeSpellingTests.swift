@@ -1,4 +1,5 @@
 import ArgumentParser
+import KeyValueClient
 import RaftTypes
 import Testing
 
@@ -79,5 +80,27 @@ struct AlternativeSpellingTests {
     let automatic = try #require(try parse("leader move") as? LeaderCommand.Move)
     #expect(automatic.target == nil)
     #expect(throws: (any Error).self) { try parse("leader move 2 --to 3") }
+  }
+
+  @Test(
+    "login takes a cluster's address without https://",
+    arguments: [
+      ("10.0.0.100", "https://10.0.0.100", nil),
+      ("10.0.0.100:80 ann", "https://10.0.0.100:80", "ann"),
+      ("ann fd00::1", "https://[fd00::1]", "ann"), ("kv.example ann", "https://kv.example", "ann"),
+      ("kv.example:7379", "https://kv.example:7379", nil),
+      ("kv.example --fingerprint 00", "https://kv.example", nil),
+      ("ann http://kv.example", "http://kv.example", "ann"), ("ann.smith", nil, "ann.smith"),
+      ("ann:1234", nil, "ann:1234"),
+    ] as [(String, String?, String?)])
+  func login(words: String, url: String?, user: String?) throws {
+    let login = try #require(try parse("login \(words)") as? LoginCommand)
+    #expect(login.url == url && login.user == user)
+  }
+
+  @Test("an endpoint without a port has port 7379")
+  func defaultPort() throws {
+    let endpoints = try ConnectionOptions.named("10.0.0.1,https://kv.example/,[fd00::1]")
+    #expect(endpoints?.map(\.port) == [7379, 7379, 7379])
   }
 }

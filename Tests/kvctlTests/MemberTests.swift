@@ -55,7 +55,7 @@ struct MemberTests {
     }
     #expect(refusal(4, nil) == nil)
     #expect(refusal(4, cluster) == nil)
-    #expect(refusal(5, nil)?.contains("node 5 answers there") == true)
+    #expect(refusal(5, nil)?.contains("belongs to node 5") == true)
     #expect(refusal(4, ClusterID(8, epoch: 1))?.contains("another cluster") == true)
     #expect(refusal(4, ClusterID(7, epoch: 1))?.contains("data of epoch 1") == true)
     #expect(refusal(4, cluster.with(epochID: 9))?.contains("epoch 2 (ID 9)") == true)
@@ -99,8 +99,19 @@ struct MemberTests {
     let shown = MemberReport(
       membership: membership([1: .voter, 2: .voter, 4: .joining], joint: true), document: []
     ).lines
-    #expect(shown[1].contains("voter, leads"))
+    #expect(shown[1].contains("voter, leader"))
     #expect(shown[3].contains("joining for n2") && shown[3].hasSuffix("1,234"))
-    #expect(shown.last == "a change is under way")
+    #expect(shown.last == "a membership change is in progress")
+  }
+
+  @Test("setup --learner on a voter fails at once, because it would never become one")
+  func learnerOnVoter() throws {
+    let failure = #expect(throws: CommandFailure.self) {
+      try MachineSetup.goal(of: NodeID(2), currently: .voter, aim: .learner)
+    }
+    #expect(failure?.message.contains("kvctl member demote 2") == true)
+    #expect(try MachineSetup.goal(of: NodeID(2), currently: nil, aim: .learner) == .learner)
+    #expect(try MachineSetup.goal(of: NodeID(2), currently: .learner, aim: .voter) == .learner)
+    #expect(try MachineSetup.goal(of: NodeID(2), currently: .voter, aim: .voter) == .voter)
   }
 }

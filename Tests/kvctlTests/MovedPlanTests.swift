@@ -26,7 +26,7 @@ struct MovedPlanTests {
     ])
     #expect(plan.moved.map(\.member.id) == [NodeID(1), NodeID(3)])
     let text = plan.lines(try ReplayedState(plan)).joined(separator: "\n")
-    #expect(text.contains("node 1 listens at new1:1, and the others look for it at h1:1"))
+    #expect(text.contains("node 1 listens at new1:1, but the others expect it at h1:1"))
     #expect(!text.contains("start their nodes"))
     #expect(
       text.contains(
@@ -37,7 +37,7 @@ struct MovedPlanTests {
     #expect(same.moved.isEmpty)
     #expect(
       same.lines(try ReplayedState(same)).contains {
-        $0.contains("they look for each other there")
+        $0.contains("their peer addresses")
       })
   }
 }

@@ -1,4 +1,5 @@
 import BinaryCodec
+import Synchronization
 import Testing
 
 @testable import DataTransfer
@@ -10,6 +11,16 @@ private func records(_ text: String, _ format: RecordFormat) throws -> [LoadReco
   var found: [LoadRecord] = []
   while let record = try source.next() { found.append(record) }
   return found
+}
+
+private final class Warnings: ProgressMonitor {
+  let lines = Mutex<[String]>([])
+  var isInterrupted: Bool { false }
+
+  func update(share: Double?, _ text: @autoclosure () -> String) {}
+  func clear() {}
+  func warn(_ message: String) { lines.withLock { $0.append(message) } }
+  func stopPolling() {}
 }
 
 private func text(_ bytes: Bytes) -> String { String(decoding: bytes, as: UTF8.self) }
@@ -70,5 +81,22 @@ struct RecordSourceTests {
         try other.skip(to: record.end)
       }
     }
+  }
+
+  @Test(
+    "a first row that looks like a header causes one warning, unless a flag has decided",
+    arguments: [
+      ("key\tvalue", nil, 1), ("user_id\tFull Name", nil, 1), ("key\tvalue", false, 0),
+      ("key\tvalue", true, 0), ("config/name\tvalue", nil, 0), ("name\tAnn", nil, 0),
+    ] as [(String, Bool?, Int)])
+  func header(row: String, hasHeader: Bool?, warnings: Int) throws {
+    let (file, monitor) = (try TemporaryFile(row + "\nid\tname\n"), Warnings())
+    var source = RecordSource(
+      try TextInput(file.path), RecordOptions(format: .tsv, hasHeader: hasHeader), monitor: monitor)
+    try source.check()
+    var count = 0
+    while try source.next() != nil { count += 1 }
+    #expect(count == (hasHeader == true ? 1 : 2))
+    #expect(monitor.lines.withLock { $0.count { $0.contains("--header") } } == warnings)
   }
 }

@@ -73,10 +73,10 @@ struct StatusTests {
   @Test("a voter that is there and does not keep up explains why no other may fail")
   func straggler() {
     var status = answer(7381, term: 3, leader: 1, [node(1, role: .leader), node(2), node(3)]).status
-    #expect(!StatusScreen(status: status).lines[0].contains("keep up"))
+    #expect(!StatusScreen(status: status).lines[0].contains("lagging"))
     status.canLose = 0
     #expect(StatusScreen(status: status).lines[0].contains("cannot lose any more"))
-    #expect(StatusScreen(status: status).lines[0].contains("2 needed, not all keep up"))
+    #expect(StatusScreen(status: status).lines[0].contains("2 needed, some are lagging"))
   }
 
   @Test("states that differ at one index are pointed out")
@@ -90,5 +90,20 @@ struct StatusTests {
     let nodes = [node(1), node(2, reachable: false), node(3, reachable: false)]
     let status = answer(7381, term: 3, leader: nil, nodes).status
     #expect(StatusScreen(status: status).lines[0].hasPrefix("no quorum"))
+  }
+
+  @Test("the screen fits 80 columns, and --wide adds the term, the applied index and the hash")
+  func width() {
+    let nodes = (UInt64(1)...3).map { id in
+      var node = node(id, reachable: id < 3, applied: id == 1 ? 987_654_321 : 987_654_000)
+      (node.clientAddress, node.pid) = ("192.168.100.10\(id):7379", 4_194_304)
+      (node.keys, node.diskBytes) = (9_000_000, 1000 << 20)
+      return node
+    }
+    let status = answer(7381, term: 3, leader: 1, nodes).status
+    let lines = StatusScreen(status: status).lines
+    #expect(lines.allSatisfy { $0.count < 80 }, "\(lines)")
+    let wide = StatusScreen(status: status, isWide: true).lines
+    #expect(wide.contains { $0.contains("987,654,321") && $0.hasSuffix("0000000000000001") })
   }
 }

@@ -23,7 +23,7 @@ extension EndToEnd {
         try cluster.start(sleeper)
         try await cluster.converges()
         #expect(
-          cluster.log(of: sleeper).contains("continues from the leader's snapshot"),
+          cluster.log(of: sleeper).contains("installed the leader's snapshot"),
           "it caught up by the log alone")
         #expect(try await cluster.leader() == leader, "\(cluster.log(of: leader))")
       }
@@ -38,7 +38,7 @@ extension EndToEnd {
         try await fill(cluster, "away", megabytes: 56)
         try cluster.start(sleeper)
         try await cluster.converges()
-        #expect(!cluster.log(of: sleeper).contains("continues from the leader's snapshot"))
+        #expect(!cluster.log(of: sleeper).contains("installed the leader's snapshot"))
         #expect(try await cluster.leader() == leader, "\(cluster.log(of: leader))")
         let page = try RawConnection(cluster.endpoint(leader)).exchange(.metrics)?.text ?? ""
         let counts = page.split(separator: "\n").filter { $0.hasPrefix("quoin_recalled_entries") }
@@ -85,7 +85,7 @@ extension EndToEnd {
         let hopeless = cluster.client(
           at: cluster.endpoint(other), cluster.endpoint(victim), deadline: .seconds(4))
         await #expect(throws: ClientError.self) { try await hopeless.put("b", "2") }
-        #expect(cluster.log(of: victim).contains("the ballot was lost"))
+        #expect(cluster.log(of: victim).contains("the hard state (term and vote)"))
         try cluster.start(leader)
         try await cluster.client.put("c", "3")
         _ = try await eventually("the cluster takes the new disk in") { () -> Bool? in

@@ -60,7 +60,7 @@ extension EndToEnd {
         #expect(try rot.snapshots { _ in true } == 2)
         try cluster.start(victim)
         try await cluster.converges()
-        #expect(cluster.log(of: victim).contains("the state is repaired from other nodes"))
+        #expect(cluster.log(of: victim).contains("no usable older one"))
         #expect(try await cluster.everything("kept") == kept)
         // Repaired for good: the next start finds nothing to complain about.
         #expect(try await cluster.stop(victim) == .exit(0))
@@ -68,7 +68,7 @@ extension EndToEnd {
         try cluster.start(victim)
         try await cluster.converges()
         let news = String(cluster.log(of: victim).dropFirst(told))
-        #expect(!news.contains("the state is repaired from other nodes"))
+        #expect(!news.contains("no usable older one"))
       }
     }
 
@@ -93,7 +93,7 @@ extension EndToEnd {
         try await cluster.converges()
         #expect(try await cluster.everything("kept") == kept)
         let logs = cluster.ids.map { cluster.log(of: $0) }
-        #expect(logs.contains { $0.contains("mended the snapshot") })
+        #expect(logs.contains { $0.contains("repaired the snapshot") })
       }
     }
   }

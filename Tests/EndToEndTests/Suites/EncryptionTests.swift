@@ -20,7 +20,7 @@ extension EndToEnd {
 
         let plain = cluster.client(at: cluster.endpoint(1), deadline: .seconds(2))
         let refusal = await #expect(throws: ClientError.self) { try await plain.get("greeting") }
-        #expect(refusal?.message.contains("write https://") ?? false)
+        #expect(refusal?.message.contains("use https://") ?? false)
 
         let leader = try #require(try await client.status().leader)
         try cluster.kill(Int(leader.number))
@@ -57,7 +57,7 @@ extension EndToEnd {
         endpoint.isSecure = true
         let client = cluster.client(at: endpoint, deadline: .seconds(2))
         let refusal = await #expect(throws: ClientError.self) { try await client.get("greeting") }
-        #expect(refusal?.message.contains("write http://") ?? false, "\(refusal?.message ?? "")")
+        #expect(refusal?.message.contains("use http://") ?? false, "\(refusal?.message ?? "")")
       }
     }
 

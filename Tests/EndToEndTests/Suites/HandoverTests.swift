@@ -25,7 +25,7 @@ extension EndToEnd {
         }
         try await notes.hold(on: cluster, prefix: "t")
         #expect(try await cluster.leader() != leader)
-        #expect(cluster.log(of: leader).contains("hands over"))
+        #expect(cluster.log(of: leader).contains("handing over"))
       }
     }
 

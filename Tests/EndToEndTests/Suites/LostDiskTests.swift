@@ -51,7 +51,7 @@ extension EndToEnd {
         try Folder.copy(copy, to: cluster.directory(victim))
         try cluster.start(victim)
         _ = try await eventually("node \(victim) finds out") {
-          cluster.log(of: victim).contains("older than what the node promised") ? true : nil
+          cluster.log(of: victim).contains("has lost acknowledged entries") ? true : nil
         }
         _ = try await eventually("one more may fail") {
           try? await cluster.canLose() == 1 ? true : nil
@@ -81,7 +81,7 @@ extension EndToEnd {
         cluster.wipe(victim)
         try cluster.start(victim)
         _ = try await eventually("node \(victim) continues from a snapshot") {
-          cluster.log(of: victim).contains("continues from the leader's snapshot") ? true : nil
+          cluster.log(of: victim).contains("installed the leader's snapshot") ? true : nil
         }
         try await cluster.settles(victim, as: .voter)
         try await cluster.converges()
@@ -122,7 +122,7 @@ extension EndToEnd {
             return try connection.exchange(.put("k", "w"))
           }
           #expect(reply.status == 503)
-          #expect(reply.text.contains("bring their disks back"))
+          #expect(reply.text.contains("kvctl recover plan"))
         }
         let last = cluster.client(at: cluster.endpoint(3), deadline: .seconds(4))
         await #expect(throws: ClientError.self) { try await last.put("k", "w") }

@@ -79,11 +79,11 @@ extension EndToEnd {
         let late = try await cluster.ctl(
           "member", "address", "3", "--peer", "\(cluster.host):7393", "--client",
           cluster.endpoint(3).description)
-        #expect(late.code == 0 && late.output.contains("and answers"), "\(late)")
+        #expect(late.code == 0 && late.output.contains("is reachable"), "\(late)")
         try await cluster.converges()
         let wrong = try await cluster.ctl(
           "member", "address", "3", "--peer", peer, "--client", cluster.endpoint(1).description)
-        #expect(wrong.code == 1 && wrong.errors.contains("node 1 answers there"), "\(wrong)")
+        #expect(wrong.code == 1 && wrong.errors.contains("belongs to node 1"), "\(wrong)")
       }
     }
 
@@ -104,7 +104,7 @@ extension EndToEnd {
         }
         let directories = cluster.ids.map(cluster.directory)
         let plan = try await cluster.kvctl(["recover", "plan"] + directories)
-        #expect(plan.code == 0 && plan.output.contains("the others look for it at"), "\(plan)")
+        #expect(plan.code == 0 && plan.output.contains("the others expect it at"), "\(plan)")
         #expect(plan.output.contains("--members \(members)"), "\(plan.output)")
         for directory in directories {
           let told = try await cluster.kvctl(

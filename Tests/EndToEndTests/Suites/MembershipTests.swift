@@ -131,7 +131,8 @@ extension EndToEnd {
         _ = try await eventually("the node says that it is no member") {
           let connection = try RawConnection(endpoint)
           try connection.send("GET /readyz?verbose HTTP/1.1\r\nHost: localhost\r\n\r\n")
-          return try connection.readText { $0.contains("disk") }.contains("no member") ? true : nil
+          return try connection.readText { $0.contains("disk") }.contains("not a member")
+            ? true : nil
         }
       }
     }
@@ -172,7 +173,7 @@ extension EndToEnd {
           ),
           (
             ["add", "7", "--peer", "\(cluster.host):7399", "--client", "\(cluster.endpoint(2))"],
-            "node 2 answers there"
+            "belongs to node 2"
           ),
         ]
         for (words, reason) in attempts {

@@ -19,7 +19,7 @@ extension EndToEnd {
         let wrong: [(arguments: [String], says: String)] = [
           (["--bogus"], "--bogus"), (["--node-id"], "--node-id needs a value"),
           ([], "node.id is not set"), (["--config", "/nowhere.yaml"], "/nowhere.yaml"),
-          (["--config", foreign], "listne.client is no key of kvnode"),
+          (["--config", foreign], "unknown key listne.client"),
           (file + ["--node-id", "0"], "node.id: \"0\""),
           (file + ["--listen-client", "nowhere"], "listen.client: \"nowhere\""),
           (file + ["--profile", "warp"], "lan, lan-fast or wan"),

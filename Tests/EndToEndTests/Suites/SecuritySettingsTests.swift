@@ -70,10 +70,10 @@ extension EndToEnd {
         let client = try cluster.encryptedClient()
         _ = try? await client.status()
         Folder.remove(cluster.directory(1) + "/tls")
-        try await wait(for: "connections stay as they are", in: cluster.folder.path + "/node1.log")
+        try await wait(for: "cannot change the TLS mode", in: cluster.folder.path + "/node1.log")
         let plain = cluster.client(at: cluster.endpoint(1))
         let error = await #expect(throws: ClientError.self) { try await plain.get("k") }
-        #expect(error?.message.contains("write https://") == true)
+        #expect(error?.message.contains("use https://") == true)
       }
     }
 

@@ -5,9 +5,9 @@ package import KeyValueClient
 internal import PosixStorage
 
 /// A cluster that `kvctl login` has saved under a name: its endpoints, and whom to trust there.
-package struct ClusterContext {
+package struct ClusterContext: Sendable {
   /// Who signs the certificates of the nodes.
-  package enum Trust: Equatable {
+  package enum Trust: Equatable, Sendable {
     /// A CA that this machine trusts; or nobody, for plaintext endpoints.
     case system
     /// The cluster's own CA, in PEM.
@@ -45,7 +45,7 @@ package struct ClusterContext {
     let isPlain = name.allSatisfy { $0.isLetter || $0.isNumber || "._-:".contains($0) }
     guard isPlain, (1...253).contains(name.utf8.count), name.first != "." else {
       throw CommandFailure(
-        "'\(name)' is no context name: use letters, digits and . _ - :", status: .usage)
+        "'\(name)' is not a valid context name: use letters, digits and . _ - :", status: .usage)
     }
   }
 

@@ -48,7 +48,8 @@ package struct Admission {
     -> String?
   {
     guard found.id == wanted else {
-      return "node \(found.id.number) answers there, not \(wanted.number): check the address"
+      return
+        "that address belongs to node \(found.id.number), not \(wanted.number): check the address"
     }
     guard let own = found.cluster, own != cluster else { return nil }
     return own.number == cluster.number

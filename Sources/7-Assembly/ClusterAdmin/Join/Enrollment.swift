@@ -18,7 +18,7 @@ package struct Enrollment {
   /// Makes the new node's directory, with its certificates.
   func write(for file: NodeFile, in path: String) throws(CommandFailure) {
     do { try PosixFileSystem(root: path).makeRoot() } catch {
-      throw CommandFailure("cannot make \(path): \(error)")
+      throw CommandFailure("cannot create \(path): \(error)")
     }
     try CertificateFolder(in: path).begin(with: authority, for: file, since: since)
   }
@@ -26,7 +26,7 @@ package struct Enrollment {
   /// Verifies the certificate of the node that issued the token, and only then sends it the secret.
   static func redeem(_ token: JoinToken) async throws -> Enrollment {
     guard var issuer = Endpoint(token.place) else {
-      throw CommandFailure("the token names no address: paste it whole", status: .usage)
+      throw CommandFailure("the join token is incomplete: paste the whole line", status: .usage)
     }
     issuer.isSecure = true
     let shown: [[UInt8]]
@@ -36,13 +36,13 @@ package struct Enrollment {
     } catch {
       guard case .notSent(let reason) = error else { throw error }
       throw CommandFailure(
-        "\(reason). The node that made the token must run, and be reached from here",
+        "\(reason). The node that issued the token must be running and reachable from here",
         status: .unavailable)
     }
     guard let authority = token.authority(among: shown) else {
       throw CommandFailure(
-        "the server at \(issuer) does not have the CA that the token names: it is of another "
-          + "cluster or an earlier CA, or the connection is intercepted; it was not sent")
+        "the server at \(issuer) does not have the CA that the token names: the token is for "
+          + "another cluster or an earlier CA, or the connection is intercepted; it was not sent")
     }
     var configuration = ClientConfiguration(endpoints: [issuer], deadline: timeout)
     configuration.encryption = ClientEncryption(clusterCA: authority)

@@ -23,7 +23,7 @@ extension MachineSetup {
   /// step fails.
   package func join(with token: JoinToken, as aim: MemberAim) async throws -> Joined {
     guard let issuer = Endpoint(token.place) else {
-      throw CommandFailure("the token names no address: paste it whole", status: .usage)
+      throw CommandFailure("the join token is incomplete: paste the whole line", status: .usage)
     }
     if let existing {
       guard try existing.folder.authority()?.fingerprint == token.fingerprint else {
@@ -138,7 +138,7 @@ extension MachineSetup {
         "node \(id) is running at \(member.clientAddress): stop it first, or join with a token for "
           + "a new ID")
     }
-    let goal: Standing = aim == .learner || member?.standing == .learner ? .learner : .voter
+    let goal = try Self.goal(of: node, currently: member?.standing, aim: aim)
     try await start(id, inherited: inherited(from: cluster, status, isVoter: goal == .voter))
     var arrival = MemberArrival(node: node, goal: goal, monitor: monitor)
     do {
@@ -169,6 +169,18 @@ extension MachineSetup {
       voters: latest.nodes.count { $0.standing == .voter })
   }
 
+  /// Setup neither promotes nor demotes an existing member.
+  static func goal(
+    of node: NodeID, currently standing: Standing?, aim: MemberAim
+  ) throws(CommandFailure) -> Standing {
+    guard aim != .learner || standing != .voter else {
+      throw CommandFailure(
+        "node \(node.number) is already a voter: omit --learner, or first run kvctl member demote "
+          + "\(node.number)")
+    }
+    return aim == .learner || standing == .learner ? .learner : .voter
+  }
+
   /// A cluster that has just been created, or has just lost the machine that is being replaced,
   /// needs a moment for its election.
   private func statusWithLeader(of cluster: KeyValueClient) async throws -> ClusterStatus {
@@ -178,8 +190,8 @@ extension MachineSetup {
       if status.nodes.contains(where: { $0.id == status.leader && $0.reachable }) { return status }
       guard .now < end else {
         throw CommandFailure(
-          "the cluster has no leader, so it cannot take a node in: see kvctl status on a member, "
-            + "then repeat the command", status: .unavailable)
+          "the cluster has no leader, so it cannot add a node: see kvctl status on a member, then "
+            + "repeat the command", status: .unavailable)
       }
       try await Task.sleep(for: .milliseconds(200))
     }

@@ -167,7 +167,7 @@ package struct MachineSetup {
     if existing != nil, isChanged { monitor.warn("\(configuration.path) has changed: restarting") }
     guard ServiceManager.isPresent else {
       return monitor.warn(
-        "no systemd runs here: start the node with  kvnode --config \(configuration.path)")
+        "systemd is not running: start the node with  kvnode --config \(configuration.path)")
     }
     do throws(CommandFailure) {
       try await ServiceManager.allow(directories)

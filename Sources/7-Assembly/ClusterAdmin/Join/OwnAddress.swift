@@ -26,7 +26,7 @@ package enum OwnAddress {
     }
     guard let place = try? SocketAddress.makeAddressResolvingHost(host, port: 0),
       let address = place.ipAddress.flatMap({ IPAddress($0) })
-    else { throw failure("is no IP address, and no name that resolves") }
+    else { throw failure("is neither an IP address nor a resolvable name") }
     let advice = "name an address that `ip address` shows"
     guard !address.isUnspecified, !address.isMulticast else {
       throw failure("is not the address of one machine: \(advice)")

@@ -29,7 +29,8 @@ package enum AddressCheck {
     let addresses =
       idle.flatMap { [$0.client, $0.peer] } + (isStopped ? virtualAddress(of: idle) : [])
     try await checkAreFree(
-      addresses, "stop it first: \(cluster.directory) belongs at that address; nothing was started")
+      addresses,
+      "stop it first: \(cluster.directory) is configured for that address; nothing was started")
   }
 
   private static func virtualAddress(of files: [NodeFile]) -> [HostPort] {

@@ -127,7 +127,8 @@ package struct ClusterStart {
   }
 
   private func failure(_ goal: String, _ foreign: NodeAnswer?) -> CommandFailure {
-    let waited = "waited \(Figures.seconds(Self.timeout / .seconds(1))) for \(goal) in vain: "
+    let waited =
+      "timed out after \(Figures.seconds(Self.timeout / .seconds(1))) waiting for \(goal): "
     guard let foreign else {
       return CommandFailure(
         waited + "see \(cluster.directory)/n*/kvnode.log", status: .unavailable)
@@ -135,8 +136,8 @@ package struct ClusterStart {
     let owner = foreign.cluster.map { " of cluster \($0)" } ?? ""
     return CommandFailure(
       waited
-        + "node \(foreign.id)\(owner), process \(foreign.pid), answers there, which does not "
-        + "run on \(cluster.directory)", status: .unavailable)
+        + "node \(foreign.id)\(owner), process \(foreign.pid), listens there, but its data is not "
+        + "in \(cluster.directory)", status: .unavailable)
   }
 
   private func lastLine(of log: String) -> String {

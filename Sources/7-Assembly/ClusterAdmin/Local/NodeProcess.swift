@@ -30,7 +30,7 @@ package final class NodeProcess {
       let descriptor = process_open(pid)
       guard descriptor >= 0 || descriptor == -ESRCH else {
         throw CommandFailure(
-          "cannot take hold of \(holder) on \(directory): \(String(cString: strerror(-descriptor)))"
+          "cannot signal \(holder) on \(directory): \(String(cString: strerror(-descriptor)))"
         )
       }
       guard descriptor >= 0 else { continue }
@@ -58,7 +58,7 @@ package final class NodeProcess {
     let advice =
       switch holder {
       case .owner: "wait until it is done"
-      case .stranger: "that is no kvnode, end it yourself"
+      case .stranger: "that is not a kvnode; stop it yourself"
       case .unseen: "stop it there"
       }
     return CommandFailure("\(directory) is in use by \(holder): \(advice)")

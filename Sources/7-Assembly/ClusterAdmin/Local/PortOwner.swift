@@ -31,7 +31,7 @@ package struct PortOwner: Equatable {
     let client = Dialing.client(endpoint, within: .milliseconds(500))
     guard let node = try? await client.node() else { return "another program" }
     let cluster = node.cluster.map { "cluster \($0)" } ?? "no cluster yet"
-    return "node \(node.id) of \(cluster), which knows itself as process \(node.pid)"
+    return "node \(node.id) of \(cluster), which reports PID \(node.pid)"
   }
 
   /// The error number of bind(2), with the options that kvnode has.

@@ -62,7 +62,7 @@ package struct TLSRollout {
       authority = known
     } else if let token {
       guard let token = JoinToken(token) else {
-        throw CommandFailure("this is no token: paste the whole line", status: .usage)
+        throw CommandFailure("the token is invalid: paste the whole line", status: .usage)
       }
       authority = try await Enrollment.redeem(token).authority
     } else {
@@ -84,8 +84,8 @@ package struct TLSRollout {
       while try !isReached(node.folder.applied()) {
         guard ContinuousClock.now < end, !monitor.isInterrupted else {
           throw CommandFailure(
-            "node \(node.id) does not follow: its log says why, or its configuration has "
-              + "tls.clients or tls.members; the command may be repeated")
+            "node \(node.id) did not switch its TLS mode: see its log, remove tls.clients and "
+              + "tls.members from its configuration, and repeat the command")
         }
         try? await Task.sleep(for: .milliseconds(100))
       }

@@ -34,7 +34,7 @@ package struct PreparedEpoch {
     let waiting = directories.filter { $0.prepared != nil }
     guard waiting.allSatisfy({ $0.prepared == decided }) else {
       throw CommandFailure(
-        "the directories wait for different new data: name those of one recovery")
+        "the directories were prepared by different recoveries: give those of one recovery")
     }
     let members = decided.membership.members.keys
     let named = directories.filter { members.contains($0.node) }
@@ -43,17 +43,17 @@ package struct PreparedEpoch {
     guard missing.isEmpty || isUnderWay else {
       throw CommandFailure(
         "an earlier apply was interrupted, for nodes "
-          + "\(members.map { "\($0.number)" }.joined(separator: ", ")): name the directories of "
-          + "all of them, and it is finished or begun anew")
+          + "\(members.map { "\($0.number)" }.joined(separator: ", ")): repeat the command with "
+          + "the directories of all of them")
     }
     let isWhole = named.allSatisfy { $0.prepared != nil || $0.cluster == decided.cluster }
     guard isWhole else {
       guard !isUnderWay else {
         let epoch = decided.cluster.epoch
         throw CommandFailure(
-          "some of these directories are of epoch \(epoch) already, and others have nothing "
-            + "prepared: name those with a folder epoch-\(epoch).new alone; wipe the others and "
-            + "add their nodes again once the cluster serves")
+          "some of these directories are already in epoch \(epoch), and others were not prepared "
+            + "for it: give only those that contain epoch-\(epoch).new; wipe the others and add "
+            + "their nodes again once the cluster is running")
       }
       return .anew
     }
@@ -79,7 +79,7 @@ extension PreparedEpoch.Directory {
     } catch {
       if case .file(.notFound) = error {
         throw CommandFailure(
-          "\(directory) is no data directory of a node: name DIR/nK, and leave empty ones out")
+          "\(directory) is not a node's data directory: give DIR/nK, and omit empty ones")
       }
       throw CommandFailure("\(directory): \(error)")
     }

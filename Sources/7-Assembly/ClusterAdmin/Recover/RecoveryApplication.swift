@@ -33,7 +33,7 @@ package struct RecoveryApplication {
     survivors = plan.copies.filter { kept?.contains($0.node.number) ?? true }
     for copy in survivors where plan.membership.members[copy.node] == nil {
       throw CommandFailure(
-        "\(copy.directory): node \(copy.node.number) was no member of the cluster: leave it out")
+        "\(copy.directory): node \(copy.node.number) was not a member of the cluster: omit it")
     }
   }
 
@@ -78,8 +78,8 @@ package struct RecoveryApplication {
     } catch {
       if case .alreadyFormatted(let found) = error {
         throw CommandFailure(
-          "\(copy.directory)/\(found.joined(separator: ", ")) holds what an earlier recovery put "
-            + "aside: move it elsewhere first; nothing was changed")
+          "\(copy.directory)/\(found.joined(separator: ", ")) holds the data from before an "
+            + "earlier recovery: move it elsewhere first; nothing was changed")
       }
       throw CommandFailure(
         "cannot prepare \(copy.directory): \(error); no node's data was changed, repeat the command"
@@ -98,7 +98,7 @@ package struct RecoveryApplication {
       rmdir("\(directory)/\(change.prepared)")
     } catch {
       throw CommandFailure(
-        "\(directory): \(error); the exchange is unfinished, repeat the command")
+        "\(directory): \(error); the recovery is unfinished, repeat the command")
     }
   }
 }

@@ -86,7 +86,7 @@ extension RecoveryPlan {
   package init(_ copies: [SurvivingCopy]) throws(CommandFailure) {
     let ranked = try Self.ranked(copies)
     guard let best = ranked.first else {
-      throw CommandFailure("name the data directories that are left", status: .usage)
+      throw CommandFailure("give the surviving data directories", status: .usage)
     }
     let start = Self.start(for: copies[best], in: copies)
     let contents = copies[best].contents
@@ -94,12 +94,12 @@ extension RecoveryPlan {
     guard start != nil || missing == .origin else {
       throw CommandFailure(
         "\(copies[best].directory) has the latest log, but it begins after entry "
-          + "\(missing.index.number) and no sound snapshot here reaches that: restore one of "
+          + "\(missing.index.number) and no intact snapshot here reaches that: restore one of "
           + "snapshots/ from a copy; without this directory the next best log would be used")
     }
     let history = History(from: start?.file.descriptor.position, copies[best], copies)
     guard let kept = history.entries.last?.position ?? start?.file.descriptor.position else {
-      throw CommandFailure("\(copies[best].directory): not one entry can be read")
+      throw CommandFailure("\(copies[best].directory): no log entry is readable")
     }
     self.copies = copies
     cluster = copies[best].contents.identity.cluster
@@ -145,7 +145,7 @@ extension RecoveryPlan {
       let old = ours.epoch < theirs.epoch ? copy : other
       throw CommandFailure(
         "\(old.directory) is of an earlier epoch of the cluster, from before a recovery: leave it "
-          + "out; wipe it and add the node again once the cluster serves")
+          + "out; wipe it and add the node again once the cluster is running")
     }
     guard ours == theirs else {
       throw CommandFailure(
@@ -154,7 +154,8 @@ extension RecoveryPlan {
     }
     guard copy.node != other.node else {
       throw CommandFailure(
-        "\(other.directory) and \(copy.directory) are both of node \(copy.node.number): name one")
+        "\(other.directory) and \(copy.directory) both belong to node \(copy.node.number): name "
+          + "one")
     }
   }
 

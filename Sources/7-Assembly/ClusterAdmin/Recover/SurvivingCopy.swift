@@ -54,9 +54,9 @@ extension SurvivingCopy {
     } catch {
       if case .file(.notFound) = error {
         throw CommandFailure(
-          "\(directory) is no data directory of a node: name DIR/nK, and leave empty ones out")
+          "\(directory) is not a node's data directory: give DIR/nK, and omit empty ones")
       }
-      throw CommandFailure("\(directory): \(error); leave it out to go on without it")
+      throw CommandFailure("\(directory): \(error); omit it to continue without it")
     }
   }
 }

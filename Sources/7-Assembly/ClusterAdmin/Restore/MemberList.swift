@@ -26,7 +26,7 @@ package struct MemberList: Equatable {
         let peer = Endpoint(addresses[0]), let client = Endpoint(addresses[1])
       else {
         throw CommandFailure(
-          "'\(trimmed)' is no member: write ID=PEER/CLIENT, as in "
+          "'\(trimmed)' is not a valid member: use ID=PEER/CLIENT, as in "
             + "1=10.0.0.1:7380/10.0.0.1:7379", status: .usage)
       }
       members.append(Member(id: id, peer: peer, client: client))

@@ -54,7 +54,7 @@ package struct Restoration {
       try files.makeRoot()
       lock = try DirectoryLock(directory: directory)
     } catch {
-      throw CommandFailure("cannot take \(directory): \(error); nothing was changed")
+      throw CommandFailure("cannot lock \(directory): \(error); nothing was changed")
     }
     defer { withExtendedLifetime(lock) {} }
     try format(files, directory, node)
@@ -95,7 +95,7 @@ package struct Restoration {
           "\(directory) is not empty (\(found.joined(separator: ", "))): a snapshot is restored "
             + "into a new directory; nothing was changed")
       case .damaged, .poisoned, .diskFull, .unsupportedVersion, .foreign, .file:
-        throw CommandFailure("cannot make \(directory): \(error); repeat the command")
+        throw CommandFailure("cannot create \(directory): \(error); repeat the command")
       }
     }
   }

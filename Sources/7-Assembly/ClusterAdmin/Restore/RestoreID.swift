@@ -52,7 +52,8 @@ extension RestoreID {
     }
     guard let id = RestoreID(text) else {
       throw CommandFailure(
-        "--restore-id is as the command for the first node printed it", status: .usage)
+        "--restore-id is invalid: copy it from the output of the first node's restore",
+        status: .usage)
     }
     guard id.isFresh(at: now) else {
       throw CommandFailure(

@@ -27,7 +27,7 @@ package enum SnapshotRequest: Equatable {
     }
     defer { monitor.clear() }
     while !monitor.isInterrupted, ContinuousClock.now < end {
-      monitor.update(share: nil, "the leader writes the snapshot")
+      monitor.update(share: nil, "the leader is writing the snapshot")
       if let status = try? await client.status(),
         let leader = status.nodes.first(where: { $0.id == status.leader }),
         leader.snapshotIndex > known

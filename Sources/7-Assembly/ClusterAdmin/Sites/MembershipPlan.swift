@@ -100,7 +100,7 @@ package enum MembershipPlan {
       }
       if let done { try report(done) } else { try await Task.sleep(for: .milliseconds(100)) }
     }
-    throw CommandFailure("stopped before the end (\(obstacle)): repeat the command to finish")
+    throw CommandFailure("stopped early (\(obstacle)): repeat the command to finish")
   }
 
   private func outlasts(_ node: NodeID) -> Bool {

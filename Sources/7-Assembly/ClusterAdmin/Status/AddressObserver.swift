@@ -45,7 +45,7 @@ package struct AddressObserver {
 
   private func ask() throws(CommandFailure) {
     do throws(NetworkFault) { try segment.probe() } catch {
-      throw CommandFailure("cannot ask on \(segment.interface.name): \(error)")
+      throw CommandFailure("cannot send probes on \(segment.interface.name): \(error)")
     }
   }
 

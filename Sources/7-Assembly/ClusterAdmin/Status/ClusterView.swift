@@ -23,7 +23,8 @@ package struct ClusterView {
   /// The answer of the newest term that knows a leader is believed; nodes that it could not reach,
   /// but we could, stand in for themselves. Nil when nobody answered.
   ///
-  /// - Parameter answers: in the order of the endpoints, which decides between equals.
+  /// - Parameter answers: in the order of the endpoints, which decides between equals. An answer
+  ///   that names the VIP is preferred to a witness's.
   init?(_ answers: [Answer]) {
     guard let best = answers.indices.max(by: { Self.rank(answers, $0) < Self.rank(answers, $1) })
     else { return nil }
@@ -41,9 +42,9 @@ package struct ClusterView {
     asked = answers.map { ($0.endpoint, $0.node) }
   }
 
-  private static func rank(_ answers: [Answer], _ place: Int) -> (Int, UInt64, Int) {
+  private static func rank(_ answers: [Answer], _ place: Int) -> (Int, UInt64, Int, Int) {
     let status = answers[place].status
-    return (status.leader == nil ? 0 : 1, status.term.number, -place)
+    return (status.leader == nil ? 0 : 1, status.term.number, status.vip == nil ? 0 : 1, -place)
   }
 }
 
@@ -98,9 +99,22 @@ extension ClusterView {
           "start the cluster (kvctl cluster up)"
         }
       throw CommandFailure(
-        "no node answers at \(asked): \(advice) or name --endpoints", status: .unavailable)
+        "no node answers at \(asked): \(advice) or pass --endpoints", status: .unavailable)
     }
-    return view
+    guard let answer = await view.answerBesideWitness(timeout) else { return view }
+    return ClusterView(answers + [answer]) ?? view
+  }
+
+  /// A witness has no VIP settings. If only witnesses have responded, this queries another member.
+  private func answerBesideWitness(_ timeout: Duration) async -> Answer? {
+    let others = status.nodes.filter { $0.reachable && $0.details?.isWitness == false }
+    let hasWitness = status.nodes.contains { $0.details?.isWitness == true }
+    guard status.vip == nil, hasWitness,
+      !others.contains(where: { node in asked.contains { $0.node == node.id } }),
+      let node = others.first(where: { $0.id == status.leader }) ?? others.first,
+      let endpoint = await endpoint(of: node.id, within: timeout)
+    else { return nil }
+    return try? await Self.ask(endpoint, timeout).get()
   }
 
   private static func ask(

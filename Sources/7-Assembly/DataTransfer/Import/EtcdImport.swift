@@ -107,7 +107,8 @@ package struct EtcdImport: Sendable {
     let missing = following ? try await work.missing() : 0
     guard missing == 0 else {
       throw CommandFailure(
-        "etcd is \(missing) revisions ahead: something still writes there; stop it, and repeat this"
+        "etcd is \(missing) revisions ahead: a client is still writing to it; stop that client, "
+          + "and repeat the import"
       )
     }
   }

@@ -82,8 +82,8 @@ package struct Reversion {
     // Done twice it would fail: the keys have changed then.
     guard try await client.transact(transaction).result.succeeded else {
       throw CommandFailure(
-        "somebody writes to these keys meanwhile: \(restored + deleted) are reverted; repeat this "
-          + "for the others", status: .negative)
+        "another client is writing these keys: \(restored + deleted) were reverted; repeat the "
+          + "command for the rest", status: .negative)
     }
     for step in transaction.success {
       if case .put = step { restored += 1 } else { deleted += 1 }

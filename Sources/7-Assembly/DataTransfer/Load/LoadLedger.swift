@@ -57,8 +57,8 @@ struct LoadLedger {
       case (0, let others): "only \(others) of the first \(others + failed) records were written"
       case (let first, 0): "the first \(Figures.grouped(first)) records were written, no other"
       case (let first, let others):
-        "written were the first \(Figures.grouped(first)) records and \(others) of the next "
-          + "\(others + failed)"
+        "the first \(Figures.grouped(first)) records and \(others) of the next \(others + failed) "
+          + "were written"
       }
     return unknown == 0 ? written : written + "; \(unknown) more may have been"
   }

@@ -15,6 +15,22 @@ struct LoadRecord: Equatable, Sendable {
     [key, value].map { String(decoding: $0.prefix(8), as: UTF8.self).lowercased() }
       == ["key", "value"]
   }
+
+  /// Whether both fields are common column names, such as `user_id` and `Description`.
+  var resemblesHeader: Bool {
+    [key, value].allSatisfy { field in
+      guard field.count <= 32 else { return false }
+      let words = String(decoding: field, as: UTF8.self).lowercased().split { " _-".contains($0) }
+      return words.allSatisfy { $0.allSatisfy(\.isLetter) }
+        && words.last.map { Self.columnNames.contains($0) } == true
+    }
+  }
+
+  private static let columnNames: Set<Substring> = [
+    "address", "amount", "code", "content", "count", "data", "description", "email", "host",
+    "hostname", "id", "key", "keys", "label", "name", "package", "path", "price", "setting", "sku",
+    "text", "title", "url", "user", "username", "val", "value", "values", "version",
+  ]
 }
 
 /// A place in the input, recognisable when the same input is read again.

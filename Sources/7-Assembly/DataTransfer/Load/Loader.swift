@@ -62,8 +62,8 @@ package struct Loader: ~Copyable {
     }
     let advice =
       statePath == nil
-      ? "loading everything again changes nothing that was written"
-      : "the same command goes on behind the first \(Figures.grouped(ledger.prefix.records))"
+      ? "it is safe to repeat the load"
+      : "repeat the command to resume after record \(Figures.grouped(ledger.prefix.records))"
     throw CommandFailure("\(problem.message); \(ledger.account); \(advice)", status: problem.status)
   }
 

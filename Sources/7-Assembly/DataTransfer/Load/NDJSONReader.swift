@@ -36,9 +36,9 @@ struct NDJSONReader: RecordReader {
     } catch {
       throw RecordError(error.description + Self.advice(line, error))
     }
-    guard let key else { throw RecordError(#"no member "key""#) }
+    guard let key else { throw RecordError(#"no field "key""#) }
     guard !key.isEmpty else { throw .emptyKey }
-    guard let value else { throw RecordError(#"no member "value""#) }
+    guard let value else { throw RecordError(#"no field "value""#) }
     return (key, value)
   }
 

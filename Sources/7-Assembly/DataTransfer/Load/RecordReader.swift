@@ -34,8 +34,8 @@ struct RecordError: Error, Equatable {
     let asWestern = TextDecoder(.western).flatMap { try? $0.decode(Array(shown)) }
     let reading = asWestern.map { " reads \"\(EscapedText.string($0[...]))\" there" } ?? ""
     return RecordError(
-      "\"\(EscapedText.string(shown))\" is not UTF-8: mend the line, or say how the file was "
-        + "saved; --encoding \(TextEncoding.western.name)\(reading), "
-        + "--encoding bytes takes all as it is")
+      "\"\(EscapedText.string(shown))\" is not UTF-8: fix the line, or give the file's encoding; "
+        + "--encoding \(TextEncoding.western.name)\(reading), --encoding bytes loads it "
+        + "unconverted")
   }
 }

@@ -25,7 +25,8 @@ package struct RecordSizes: Sendable {
 
   private static func excess(_ name: String, _ bytes: Bytes, _ most: UInt64?) -> String? {
     guard let most, bytes.count > most else { return nil }
-    return "the \(name) has \(Figures.grouped(bytes.count)) bytes, this cluster takes "
+    return
+      "the \(name) has \(Figures.grouped(bytes.count)) bytes, but the limit is "
       + "\(Figures.grouped(most)) (GET /v1/cluster/limits)"
   }
 }

@@ -18,6 +18,8 @@ package struct RecordSource: ~Copyable {
   /// Nil before the first line.
   private var reader: (any RecordReader)?
   private var records = 0
+  /// True during `check`, which may read the first line several times, in several formats.
+  private var isChecking = false
   private let monitor: any ProgressMonitor
   /// What a person should know of how the input was understood.
   package private(set) var note: String?
@@ -48,7 +50,9 @@ package struct RecordSource: ~Copyable {
       do throws(RecordError) {
         guard let (key, value) = try record(on: line) else { continue }
         records += 1
-        return LoadRecord(number: records - 1, key: key, value: value, end: mark)
+        let record = LoadRecord(number: records - 1, key: key, value: value, end: mark)
+        if record.number == 0 { warnIfHeader(record) }
+        return record
       } catch {
         throw failure(error.reason)
       }
@@ -57,6 +61,14 @@ package struct RecordSource: ~Copyable {
       throw failure(RecordError.unclosed.reason, line: lines.lines + 1 - open)
     }
     return nil
+  }
+
+  private func warnIfHeader(_ first: LoadRecord) {
+    guard !isChecking, hasHeader == nil, form != .ndjson, first.resemblesHeader else { return }
+    monitor.warn(
+      "\(name): line \(lines.lines) looks like a header, but is loaded as the key "
+        + "'\(EscapedText.string(first.key))'; pass --header to skip it, or "
+        + "--no-header if it is data")
   }
 
   /// Nil when no record ends with this line.
@@ -113,7 +125,7 @@ package struct RecordSource: ~Copyable {
     let possible = TableSeparator.possible(start)
     guard possible.count < 2 else {
       let names = possible.map(\.name).joined(separator: " or ")
-      throw failure("\(names) may separate the cells: say which with --separator", line: 1)
+      throw failure("\(names) could be the separator: choose one with --separator", line: 1)
     }
     return possible.first ?? .comma
   }
@@ -124,6 +136,8 @@ extension RecordSource {
   /// before any of it is written. One that can be read only once is left as it is.
   package mutating func check(_ sizes: RecordSizes? = nil) throws(CommandFailure) {
     guard lines.isRepeatable else { return }
+    isChecking = true
+    defer { isChecking = false }
     let sizes = sizes ?? RecordSizes()
     var isHeaded: Bool
     do throws(CommandFailure) {
@@ -134,7 +148,7 @@ extension RecordSource {
     }
     guard !isHeaded || hasHeader != nil || form == .tsv(.declared) || form == .ndjson else {
       throw failure(
-        "do 'key' and 'value' name the columns? Say --header, or --no-header if they are a record",
+        "the row looks like a header: pass --header to skip it, or --no-header if it is data",
         line: 1)
     }
     try rewind()
@@ -150,8 +164,8 @@ extension RecordSource {
     if (try? readThrough(sizes)) != nil {
       guard (reader as? TableReader)?.hasBackslash == false else { throw problem }
       note =
-        "\(name) is read as a spreadsheet's table: quotation marks around a cell are none of its "
-        + "text; --format tsv keeps them"
+        "\(name) is read as tab-separated CSV: quotation marks around fields are removed; "
+        + "--format tsv keeps them"
       return false
     }
     form = .tsv(.likely)
@@ -180,13 +194,13 @@ extension RecordSource {
     }
     guard !endsInCells || records == 0 || form != .tsv(.none) else {
       throw failure(
-        "like every other this line ends with an empty cell: say --format csv to leave them out, "
-          + "--format tsv if the tab belongs to the value")
+        "every line ends with an empty cell: pass --format csv to drop it, or --format tsv if the "
+          + "tab belongs to the value")
     }
     if hasCells, records > 0, form == .tsv(.none) {
       note =
-        "every line of \(name) has more than one tab: the value is everything behind the first; "
-        + "--format tsv says that this is meant"
+        "every line of \(name) has more than one tab: the value is everything after the first; "
+        + "pass --format tsv to confirm that"
     }
     return isHeaded && records > 1
   }

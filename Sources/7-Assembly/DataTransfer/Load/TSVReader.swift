@@ -44,19 +44,19 @@ struct TSVReader: RecordReader {
     }
     guard trust == .declared || line.firstPlace(of: UInt8(ascii: "\r")) == nil else {
       throw RecordError(
-        "a carriage return stands inside the line: write \\r if it belongs to the value")
+        "the line contains a carriage return: write \\r if it belongs to the value")
     }
     if trust == .none, isCells(key: line[..<tab], value: line[(tab + 1)...], end: end) {
       throw RecordError(
-        "the quotation marks of \(EscapedText.string(line.prefix(60))) may be a spreadsheet's: say "
-          + "--format csv then, or --format tsv if they belong to the text")
+        "the quotation marks of \(EscapedText.string(line.prefix(60))) may be CSV quoting: pass "
+          + "--format csv if so, or --format tsv if they belong to the text")
     }
     guard tab > line.startIndex else { throw .emptyKey }
     do throws(EscapedText.Fault) {
       return (try EscapedText.parse(line[..<tab]), try EscapedText.parse(line[(tab + 1)...]))
     } catch {
       throw RecordError(
-        "unknown escape at byte \(error.at) of the field: write \\\\ for a backslash, or say "
+        "unknown escape at byte \(error.at) of the field: write \\\\ for a backslash, or pass "
           + "--format csv if a spreadsheet wrote the file")
     }
   }

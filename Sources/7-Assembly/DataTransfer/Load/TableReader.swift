@@ -50,8 +50,8 @@ struct TableReader: RecordReader {
     {
       guard !isBegun else {
         throw RecordError(
-          "the columns are named only here: take out the rows above, or say --no-header if this is "
-            + "a record")
+          "the header is not the first row: remove the rows above it, or pass --no-header if it "
+            + "is data")
       }
       places = (key, value)
       areNamed = true
@@ -61,7 +61,7 @@ struct TableReader: RecordReader {
     let used = (cells.lastIndex { !$0.isEmpty } ?? 0) + 1
     guard areNamed || used <= 2 else {
       throw RecordError(
-        "\(used) cells where a key and a value belong: put a value that holds \(separator.name) in "
+        "\(used) cells instead of a key and a value: put a value that holds \(separator.name) in "
           + "quotation marks, or name two columns key and value in a first row")
     }
     guard cells.count > max(places.key, places.value) else {

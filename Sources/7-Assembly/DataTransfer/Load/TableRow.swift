@@ -70,8 +70,7 @@ struct TableRow {
       rest = rest.drop { $0 == Self.space }
       guard rest.isEmpty || rest.first == separator else {
         throw RecordError(
-          "text stands behind a cell's closing quotation mark; inside a cell the mark is written "
-            + "twice")
+          "unexpected text after a cell's closing quotation mark; double the marks inside a cell")
       }
       cells.append(Cell(content: content[...], isQuoted: true))
       isOpen = false

@@ -73,10 +73,10 @@ struct AddressHistory {
 extension AddressHistory.Row.Ending {
   fileprivate var words: String {
     switch self {
-    case .holds: "holds it"
-    case .released: "given up"
-    case .silent: "fell silent"
-    case .neverHeld: "never took it"
+    case .holds: "still held"
+    case .released: "released"
+    case .silent: "holder lost"
+    case .neverHeld: "never acquired"
     }
   }
 }

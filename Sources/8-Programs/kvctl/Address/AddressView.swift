@@ -48,17 +48,17 @@ struct AddressView {
   var holders: [Answer] { answers.filter { $0.report?.heldTerm != nil } }
 
   /// For people.
-  var lines: [String] {
+  func lines(isWide: Bool) -> [String] {
     let addresses = answers.lazy.compactMap { $0.report?.endpoints }.first { !$0.isEmpty } ?? []
     var lines = [
-      addresses.isEmpty ? "no node has an address to hold" : addresses.joined(separator: ", ")
+      addresses.isEmpty ? "no VIP is configured" : addresses.joined(separator: ", ")
     ]
     var table = Table([
       ("NODE", .left), ("MODE", .left), ("TIER", .left), ("HOLDS", .left), ("LEASE", .right),
-      ("ANNOUNCED", .right), ("CONFLICTS", .right), ("INTERFACE", .left),
+      ("ANNOUNCED", .right), ("CONFLICTS", .right), ("INTERFACE", .left), ("MAC", .left),
     ])
     for answer in answers { table.add(Self.cells(answer)) }
-    lines += table.lines
+    lines += table.omitting(isWide ? [] : ["MAC"]).lines
     for answer in answers {
       guard let report = answer.report else { continue }
       if !report.remark.isEmpty { lines.append("\(answer.id): \(report.remark)") }
@@ -73,15 +73,14 @@ struct AddressView {
 
   private static func cells(_ answer: Answer) -> [String] {
     guard let report = answer.report else {
-      return ["\(answer.id)", "no answer", "-", "-", "-", "-", "-", "-"]
+      return ["\(answer.id)", "unreachable", "-", "-", "-", "-", "-", "-", "-"]
     }
-    let place = [report.interface, report.hardware].compactMap(\.self).joined(separator: " ")
     return [
       "\(answer.id)", report.mode.rawValue, report.tier.rawValue,
       report.heldTerm.map { "term \($0.number)" } ?? "-",
       report.leaseLeftMilliseconds.map { "\($0) ms" } ?? "-",
       report.announcedMillisecondsAgo.map { "\(Figures.seconds(Double($0) / 1000)) ago" } ?? "-",
-      "\(report.conflicts)", place.isEmpty ? "-" : place,
+      "\(report.conflicts)", report.interface ?? "-", report.hardware ?? "-",
     ]
   }
 

@@ -10,7 +10,8 @@ extension SegmentRecord.Finding {
     return switch self {
     case .held(let holder, let now): "\(at(now))  held by \(holder)"
     case .moved(let from, let to, let now, let silence):
-      "\(at(now))  moved from \(from) to \(to), \(Self.milliseconds(silence)) after its last word"
+      "\(at(now))  moved from \(from) to \(to), \(Self.milliseconds(silence)) after the previous "
+        + "holder's last reply"
     case .twoHolders(let one, let other, let from, let until):
       "\(at(until))  TWO HOLDERS \(one) and \(other) in \(Self.milliseconds(until.since(from)))"
     case .nobody(let from, let until):
@@ -74,8 +75,8 @@ extension SegmentRecord {
   /// The end of what is printed for people.
   var lines: [String] {
     var lines = [
-      "\(questions) questions, \(frames) frames, \(moves) moves, "
-        + "\(overlaps) times two holders, \(absences.count) times nobody"
+      "\(questions) probes, \(frames) frames, \(moves) moves, \(overlaps) overlaps, "
+        + "\(absences.count) gaps"
     ]
     let rows = histogram
     guard let most = rows.max(), most > 0 else { return lines }

@@ -29,7 +29,7 @@ extension ClusterStart {
       }
     }
     guard Interruption.isRequested else {
-      throw CommandFailure("no node that was started here runs any more")
+      throw CommandFailure("all nodes that this command started have exited")
     }
     // By their directories: one that was started again meanwhile is meant too.
     let (ended, _) = try await ClusterShutdown(of: children.map(\.node.data)).finish()

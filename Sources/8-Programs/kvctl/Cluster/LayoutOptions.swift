@@ -28,7 +28,7 @@ struct LayoutOptions: ParsableArguments {
   func validate() throws {
     let count = nodes ?? 3
     guard (1...ClusterBootstrap.Limits.localNodes).contains(count) else {
-      throw ValidationError("--nodes must lie between 1 and \(ClusterBootstrap.Limits.localNodes).")
+      throw ValidationError("--nodes must be between 1 and \(ClusterBootstrap.Limits.localNodes).")
     }
     let clientBase = clientBase ?? Self.clientBase
     let peerBase = peerBase ?? Self.peerBase
@@ -79,8 +79,8 @@ struct LayoutOptions: ParsableArguments {
     ]
     guard let option = isOther.first(where: \.is)?.option else { return }
     throw CommandFailure(
-      "\(cluster.directory) is a cluster of \(cluster.nodes.count) at \(first.client), and stays "
-        + "one: leave \(option) out, or create it anew with --fresh, which deletes its data",
+      "\(cluster.directory) already holds a cluster of \(cluster.nodes.count) at \(first.client): "
+        + "omit \(option), or recreate it with --fresh, which deletes its data",
       status: .usage)
   }
 }

@@ -49,17 +49,20 @@ struct BenchCommand: AsyncParsableCommand {
 
   func validate() throws {
     let checks = [
-      ((1...10_000).contains(connections), "--connections must lie between 1 and 10000."),
-      ((1...100_000_000).contains(keys), "--keys must lie between 1 and 100000000."),
-      ((0...(1 << 20)).contains(valueSize), "--value-size must lie between 0 and 1048576."),
+      ((1...10_000).contains(connections), "--connections must be between 1 and 10000."),
+      ((1...100_000_000).contains(keys), "--keys must be between 1 and 100000000."),
+      ((0...(1 << 20)).contains(valueSize), "--value-size must be between 0 and 1048576."),
       (seconds.map { $0 > 0 && $0 < 1e6 } ?? true, "--seconds must be positive."),
       (count.map { $0 > 0 } ?? true, "--count must be positive."),
       (seconds == nil || count == nil, "Give --seconds or --count, not both."),
       (rate.map { $0 > 0 && $0 < 1e8 } ?? true, "--rate must be positive."),
       (rate != nil || !drop, "--drop needs --rate."),
-      ((0...30_000).contains(idle), "--idle must lie between 0 and 30000."),
-      ((0...100).contains(putPercent), "--put-percent must lie between 0 and 100."),
-      ((1...min(64, connections)).contains(threads), "--threads: 1 to the number of connections."),
+      ((0...30_000).contains(idle), "--idle must be between 0 and 30000."),
+      ((0...100).contains(putPercent), "--put-percent must be between 0 and 100."),
+      (
+        (1...min(64, connections)).contains(threads),
+        "--threads must be between 1 and the number of connections."
+      ),
     ]
     for (holds, message) in checks where !holds { throw ValidationError(message) }
   }

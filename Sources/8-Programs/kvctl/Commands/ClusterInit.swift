@@ -38,13 +38,14 @@ struct ClusterInit: AsyncParsableCommand {
 
   func validate() throws {
     guard machine == nil || layout.isDefault else {
-      throw ValidationError("--machine begins one node here: it takes no other layout.")
+      throw ValidationError(
+        "--machine creates a single node, and cannot be combined with layout options.")
     }
     guard (1...99).contains(machines) else {
-      throw ValidationError("--machines must lie between 1 and 99.")
+      throw ValidationError("--machines must be between 1 and 99.")
     }
     guard machine.map({ Endpoint(host: $0, port: 1).isUsable }) ?? true else {
-      throw ValidationError("--machine is an address or a name, without a port.")
+      throw ValidationError("--machine must be an address or a host name, without a port.")
     }
   }
 
@@ -75,7 +76,7 @@ struct ClusterInit: AsyncParsableCommand {
     }
     let start = ["start it:  kvnode --config \(directory)/n1/\(NodeFile.name)"]
     guard !tokens.isEmpty else { return start }
-    return start + ["", "then, within an hour, on each other machine one of these:", ""]
+    return start + ["", "then, within an hour, run one of these on each other machine:", ""]
       + tokens.map { "  kvnode join \($0.text)" }
       + ["", "each works once; kvctl member token makes more"]
   }

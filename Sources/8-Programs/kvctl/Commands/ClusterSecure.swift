@@ -56,8 +56,9 @@ struct ClusterSecure: AsyncParsableCommand {
     try await rollout.waitForPeerConnections()
     try await rollout.finish(with: last)
     try say([
-      "connections are encrypted",
-      "programs need https:// and \(nodes[0].folder.authorityFile); kvctl on this machine finds it",
+      "TLS is enabled",
+      "clients need https:// and the CA certificate \(nodes[0].folder.authorityFile); kvctl on "
+        + "this machine finds it automatically",
     ])
   }
 
@@ -78,7 +79,9 @@ struct ClusterSecure: AsyncParsableCommand {
     _ others: [MembershipAnswer.Member], from node: LocalNode, in members: [MembershipAnswer.Member]
   ) throws {
     guard token == nil else {
-      return try say(["this machine is ready; once all are: kvctl cluster secure --finish on each"])
+      return try say([
+        "this machine is ready; once all are, run kvctl cluster secure --finish on each"
+      ])
     }
     guard let place = members.first(where: { $0.id == NodeID(node.id) })?.clientAddress else {
       throw CommandFailure("node \(node.id) is not a member of its cluster")
@@ -87,7 +90,7 @@ struct ClusterSecure: AsyncParsableCommand {
       try node.folder.makeToken(for: $0.id.number, at: place, Date())
     }
     try say(
-      ["this machine is ready. Within an hour, on the other machines, one of these each:", ""]
+      ["this machine is ready. Within an hour, run one of these on each other machine:", ""]
         + tokens.map { "  kvctl cluster secure \($0.text)" }
         + ["", "after the last one, on every machine: kvctl cluster secure --finish"])
   }

@@ -46,7 +46,7 @@ struct ClusterUp: AsyncParsableCommand {
       throw ValidationError("--node and --fresh exclude each other.")
     }
     guard node != nil || !empty else {
-      throw ValidationError("--empty says how to start the node that --node names.")
+      throw ValidationError("--empty needs --node.")
     }
   }
 
@@ -76,7 +76,7 @@ struct ClusterUp: AsyncParsableCommand {
     }
     try greet(cluster, RootPassword(in: directory).hint)
     guard !start.children.isEmpty else {
-      Terminal.write("every node ran already\n", to: .error)
+      Terminal.write("all nodes are already running\n", to: .error)
       return
     }
     if !detach { try await start.stayInForeground(of: place.data) }
@@ -89,8 +89,8 @@ struct ClusterUp: AsyncParsableCommand {
       try layout.refuseOther(than: cluster)
       guard !secure || RootPassword(in: directory).exists else {
         throw CommandFailure(
-          "\(directory) was not made so: start it without --secure; kvctl cluster secure "
-            + "--data \(place.data) encrypts it, kvctl auth enable closes it", status: .usage)
+          "\(directory) was created without --secure: start it without that flag, then run kvctl "
+            + "cluster secure --data \(place.data) and kvctl auth enable", status: .usage)
       }
       return cluster
     }
@@ -119,7 +119,7 @@ struct ClusterUp: AsyncParsableCommand {
 
   private func refuseRunning(_ node: LocalCluster.Node) throws(CommandFailure) {
     guard let process = try node.process() else { return }
-    throw CommandFailure("node \(node.file.id) runs already, as process \(process.pid)")
+    throw CommandFailure("node \(node.file.id) is already running as process \(process.pid)")
   }
 
   private func startEmpty(_ node: LocalCluster.Node, _ program: String) async throws {
@@ -131,8 +131,8 @@ struct ClusterUp: AsyncParsableCommand {
     try await start.waitUntilWaiting(node)
     let file = node.file
     try Printer.print([
-      "node \(file.id) waits on an empty disk at \(file.client)", "",
-      "  a member that lost its disk is filled without a word; a new one is taken in by",
+      "node \(file.id) is waiting with an empty data directory at \(file.client)", "",
+      "  an existing member is resynchronized automatically; add a new one with",
       "  kvctl member add \(file.id) --peer \(file.peer) --client \(file.client)", "",
     ])
   }

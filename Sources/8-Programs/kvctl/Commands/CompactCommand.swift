@@ -28,7 +28,7 @@ struct CompactCommand: AsyncParsableCommand {
     guard revision == nil || keep == nil else {
       throw ValidationError("Give a revision or --keep, not both.")
     }
-    guard keep != 0 else { throw ValidationError("--keep 1 is the least: the present revision.") }
+    guard keep != 0 else { throw ValidationError("--keep must be at least 1.") }
   }
 
   func run() async throws {

@@ -28,13 +28,24 @@ struct ExportCommand: AsyncParsableCommand {
       range: try bounds.range(prefix: prefix) ?? .all,
       revision: try await read.wantedRevision(client))
     var printer = Printer()
+    let monitor = TerminalMonitor()
+    defer { monitor.clear() }
+    // On a terminal, the records themselves show the progress.
+    let showsProgress = !Terminal.Stream.output.isTerminal
+    var count = 0
     let leased = try await Export.run(
       query, from: client, consistency: read.consistency, skipsLeased: skipLeased
-    ) { try printer.line($0) }
+    ) { record in
+      try printer.line(record)
+      count += 1
+      if showsProgress, count % 1000 == 0 {
+        monitor.update(share: nil, "exported \(Figures.grouped(count)) keys")
+      }
+    }
     try printer.flush()
     guard leased > 0 else { return }
-    Terminal.complain(
-      "an import would keep \(Figures.counted(leased, "key")) with a lease for ever, locks too: "
-        + "--skip-leased leaves such keys out")
+    monitor.warn(
+      "an import would keep \(Figures.counted(leased, "key")) with a lease forever, including "
+        + "locks: omit them with --skip-leased")
   }
 }

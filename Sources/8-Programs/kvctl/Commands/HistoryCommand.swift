@@ -39,8 +39,7 @@ struct HistoryCommand: AsyncParsableCommand {
     }
     guard var version = found else {
       throw CommandFailure(
-        "there is no key \(EscapedText.string(key.bytes)), nor was there one as far as history is "
-          + "kept",
+        "there is no key \(EscapedText.string(key.bytes)) in the store or its retained history",
         status: .negative)
     }
     while true {

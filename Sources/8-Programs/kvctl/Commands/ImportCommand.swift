@@ -42,10 +42,10 @@ struct ImportCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard let fromEtcd else {
-      guard !follow else { throw ValidationError("--follow goes with --from-etcd.") }
+      guard !follow else { throw ValidationError("--follow needs --from-etcd.") }
       guard (etcdCacert ?? etcdCert ?? etcdKey ?? etcdUser) == nil else {
         throw ValidationError(
-          "--etcd-user, --etcd-cacert, --etcd-cert and --etcd-key go with --from-etcd.")
+          "--etcd-user, --etcd-cacert, --etcd-cert and --etcd-key need --from-etcd.")
       }
       return
     }
@@ -55,7 +55,7 @@ struct ImportCommand: AsyncParsableCommand {
     guard Endpoint(fromEtcd) != nil else {
       throw ValidationError("--from-etcd takes an address and a port, as 10.0.0.1:2379.")
     }
-    guard load.file == "-" else { throw ValidationError("A file or --from-etcd, not both.") }
+    guard load.file == "-" else { throw ValidationError("Give a file or --from-etcd, not both.") }
   }
 
   func run() async throws {
@@ -67,7 +67,9 @@ struct ImportCommand: AsyncParsableCommand {
     }
     let places = try load.access.resolve(load.endpoints)
     guard !places.contains(endpoint) else {
-      throw CommandFailure("\(endpoint) is the cluster that the keys go to", status: .usage)
+      throw CommandFailure(
+        "\(endpoint) is the destination cluster: give etcd's endpoint to --from-etcd",
+        status: .usage)
     }
     let client = KeyValueClient(
       ClientConfiguration(toward: places, deadline: load.timeout.duration))

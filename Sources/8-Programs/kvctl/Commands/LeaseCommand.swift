@@ -84,7 +84,7 @@ struct LeaseKeep: AsyncParsableCommand {
         "lease \(lease.id.number) could not be renewed in time: \(error.message)", status: .negative
       )
     }
-    throw CommandFailure("lease \(lease.id.number) has ended", status: .negative)
+    throw CommandFailure("lease \(lease.id.number) has expired or was revoked", status: .negative)
   }
 }
 
@@ -151,7 +151,7 @@ struct LeaseGet: AsyncParsableCommand {
 
   func run() async throws {
     guard let found = try await connection.client().lease(lease.id) else {
-      throw CommandFailure("lease \(lease.id.number) has ended", status: .negative)
+      throw CommandFailure("lease \(lease.id.number) has expired or was revoked", status: .negative)
     }
     var printer = Printer()
     if output.format == .json {

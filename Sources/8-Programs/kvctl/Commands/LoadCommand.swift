@@ -39,7 +39,7 @@ struct LoadCommand: AsyncParsableCommand {
   var encoding: TextEncoding?
   @Option(help: ArgumentHelp("CSV field separator: a character, or tab.", valueName: "character"))
   var separator: TableSeparator?
-  @Flag(inversion: .prefixedNo, help: "Whether the first CSV row is a header.")
+  @Flag(inversion: .prefixedNo, help: "Whether the first TSV or CSV row is a header.")
   var header: Bool?
   @Option(help: "Record progress in this file, and resume from it.")
   var state: String?
@@ -56,7 +56,7 @@ struct LoadCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (1...512).contains(inFlight) else {
-      throw ValidationError("--in-flight must lie between 1 and 512.")
+      throw ValidationError("--in-flight must be between 1 and 512.")
     }
   }
 

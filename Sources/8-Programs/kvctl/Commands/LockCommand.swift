@@ -34,7 +34,9 @@ struct LockCommand: AsyncParsableCommand {
 
   func validate() throws {
     try HoldingOptions.check(name)
-    guard (1...1000).contains(slots) else { throw ValidationError("--slots is from 1 to 1000.") }
+    guard (1...1000).contains(slots) else {
+      throw ValidationError("--slots must be between 1 and 1000.")
+    }
   }
 
   func run() async throws {
@@ -85,11 +87,11 @@ struct HoldingOptions: ParsableArguments {
 
   static func check(_ name: KeyText) throws {
     guard name.bytes.isEmpty else { return }
-    throw ValidationError("The name is empty: is a variable not set?")
+    throw ValidationError("The name is empty: is a shell variable unset?")
   }
 
   func validate() throws {
-    guard ttl.duration >= .seconds(1) else { throw ValidationError("--ttl is at least 1s.") }
+    guard ttl.duration >= .seconds(1) else { throw ValidationError("--ttl must be at least 1s.") }
   }
 
   /// A year is as long as it takes.

@@ -35,8 +35,8 @@ struct MemberAddress: AsyncParsableCommand {
     }
     try Printer.print(
       isReached
-        ? "node \(id) is looked for at \(addresses.peer) now, and answers"
-        : "node \(id) is looked for at \(addresses.peer) now, and does not answer yet: start it "
+        ? "node \(id) now has the address \(addresses.peer), and is reachable"
+        : "node \(id) now has the address \(addresses.peer), and does not answer yet: start it "
           + "there, with listen.peer and listen.client as given here")
   }
 

@@ -29,12 +29,15 @@ struct MemberCommand: AsyncParsableCommand {
         """,
       aliases: ["list"])
 
+    @Flag(help: "Also show each member's disk ID.")
+    var wide = false
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let (membership, document) = try await connection.client().membersDocument()
-      try MemberReport(membership: membership, document: document).print(as: output.format)
+      try MemberReport(membership: membership, document: document, isWide: wide).print(
+        as: output.format)
     }
   }
 

@@ -40,7 +40,7 @@ struct MemberJoin: AsyncParsableCommand {
 
   func validate() throws {
     guard clientPort > 0, peerPort > 0, clientPort != peerPort else {
-      throw ValidationError("--client-port and --peer-port must be two ports from 1 on.")
+      throw ValidationError("--client-port and --peer-port must be two different, nonzero ports.")
     }
   }
 
@@ -48,7 +48,8 @@ struct MemberJoin: AsyncParsableCommand {
     let program = try kvnode ?? Executable.find("kvnode")
     guard let token = JoinToken(token), let issuer = Endpoint(token.place) else {
       throw CommandFailure(
-        "this is no token: paste the whole line that kvctl member token printed", status: .usage)
+        "the token is invalid: paste the whole line that kvctl member token printed", status: .usage
+      )
     }
     Interruption.watch()
     process_ignore_reload_signals()

@@ -61,7 +61,7 @@ struct PutCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard ttl == nil || lease == nil else {
-      throw ValidationError("--ttl gives the key a lease of its own: leave --lease out.")
+      throw ValidationError("--ttl and --lease exclude each other.")
     }
   }
 

@@ -28,7 +28,7 @@ struct RecoverAddress: ParsableCommand {
     let nodes = try StoppedNodes.relocate(subject.directories, to: MemberList(members))
     var printer = Printer()
     for (directory, node) in zip(subject.directories, nodes) {
-      try printer.line("\(directory): node \(node.id) knows where the members are")
+      try printer.line("\(directory): updated the member addresses of node \(node.id)")
       try printer.line(
         """
         next       listen.peer \(node.peer), listen.client \(node.client) in its node.yaml; then \

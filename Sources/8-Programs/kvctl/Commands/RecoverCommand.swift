@@ -94,7 +94,7 @@ struct RecoverCommand: ParsableCommand {
         try application.run()
         let voters = application.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
         try printer.line("wrote epoch \(plan.nextCluster.epoch); its voters: \(voters)")
-        try printer.line("revisions  go on after \(application.state.revision.number)")
+        try printer.line("revisions  continue after \(application.state.revision.number)")
       }
       try printer.line(
         "next       start these nodes; wipe the others and add them: kvctl member add")
@@ -104,9 +104,9 @@ struct RecoverCommand: ParsableCommand {
     private func refuseNeedless(_ plan: RecoveryPlan) throws(CommandFailure) {
       guard plan.hasQuorum, !despiteQuorum else { return }
       throw CommandFailure(
-        "these disks are a majority of the voters: start their nodes instead, nothing is lost "
-          + "then, and if their machines have other addresses now, see kvctl recover address; "
-          + "--despite-quorum goes on nevertheless; nothing was changed")
+        "these disks are a majority of the voters: start their nodes instead, which loses "
+          + "nothing. If their addresses changed, see kvctl recover address; to recover anyway, "
+          + "pass --despite-quorum; nothing was changed")
     }
   }
 }
@@ -116,7 +116,8 @@ extension Terminal {
   static func confirm(epoch: UInt64, _ question: String? = nil) throws(CommandFailure) {
     guard canAsk else {
       throw CommandFailure(
-        "there is nobody to ask: look at the plan, then repeat with --yes; nothing was changed",
+        "cannot prompt without a terminal: review the plan, then repeat with --yes; nothing was "
+          + "changed",
         status: .usage)
     }
     let start = question.map { $0 + " " } ?? ""

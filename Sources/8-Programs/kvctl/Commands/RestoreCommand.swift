@@ -41,10 +41,10 @@ struct RestoreCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard file == nil || prefix == nil else {
-      throw ValidationError("--file or --prefix, not both.")
+      throw ValidationError("Give --file or --prefix, not both.")
     }
     guard prefix != nil || !(all || dryRun) else {
-      throw ValidationError("--all and --dry-run go with --prefix.")
+      throw ValidationError("--all and --dry-run need --prefix.")
     }
     guard all || dryRun || prefix?.bytes.isEmpty != true else {
       throw ValidationError("That is every key of the cluster: add --all to restore them all.")
@@ -71,7 +71,7 @@ struct RestoreCommand: AsyncParsableCommand {
     if let prefix {
       lines.append(try await putBack(.prefix(prefix.bytes), from: store))
     } else {
-      lines.append("nothing was changed: --file saves this state, --prefix puts keys back")
+      lines.append("nothing was changed: --file saves this state, --prefix restores keys")
     }
     if !dryRun { try Printer.print(lines) }
   }

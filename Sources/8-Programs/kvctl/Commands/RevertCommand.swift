@@ -33,7 +33,7 @@ struct RevertCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (at == nil) != (revision == nil) else {
-      throw ValidationError("Say --at TIME or --revision NUMBER.")
+      throw ValidationError("Give --at TIME or --revision NUMBER.")
     }
     guard all || dryRun || !prefix.bytes.isEmpty else {
       throw ValidationError("That is every key of the cluster: add --all to revert them all.")

@@ -83,23 +83,23 @@ struct SetupCommand: AsyncParsableCommand {
     let rules: [(Bool, String)] = [
       (
         clientPort > 0 && peerPort > 0 && clientPort != peerPort,
-        "--client-port and --peer-port must be two ports from 1 on."
+        "--client-port and --peer-port must be two different, nonzero ports."
       ),
-      (isHost != false, "--host is an address or a name, without a port."),
+      (isHost != false, "--host must be an address or a host name, without a port."),
       (
         join == nil || !plain && restore == nil && ca == nil,
         "--plain, --restore and --ca are for a new cluster, not for --join."
       ),
-      (!learner && !reset || join != nil, "--learner and --reset go with --join."),
+      (!learner && !reset || join != nil, "--learner and --reset need --join."),
       (
         !witness || join != nil && !learner && !balancer && unit.isEmpty && vip ?? networks == nil,
-        "--witness goes with --join, and with no option for addresses or units."
+        "--witness needs --join, and cannot be combined with options for addresses or units."
       ),
       (
         unit.allSatisfy { ManagedUnit.fullName($0) != nil },
-        "--unit is a name such as haproxy.service."
+        "--unit must be a name such as haproxy.service."
       ),
-      (at == nil || restore != nil, "--at goes with --restore."),
+      (at == nil || restore != nil, "--at needs --restore."),
       (!plain || ca == nil, "--plain and --ca exclude each other."),
     ]
     if let broken = rules.first(where: { !$0.0 }) { throw ValidationError(broken.1) }

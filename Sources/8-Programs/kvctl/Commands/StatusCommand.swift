@@ -14,6 +14,8 @@ struct StatusCommand: AsyncParsableCommand {
         kvctl status --endpoints 10.0.0.1:7379,10.0.0.2:7379 -o json
       """)
 
+  @Flag(help: "Also show each node's term, applied index and state hash.")
+  var wide = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
@@ -25,12 +27,13 @@ struct StatusCommand: AsyncParsableCommand {
     case .json:
       try printer.line(view.document)
     case .simple, .table:
-      for line in StatusScreen(status: view.status).lines { try printer.line(line) }
+      for line in StatusScreen(status: view.status, isWide: wide).lines { try printer.line(line) }
     }
     try printer.flush()
     guard view.status.leader != nil else {
       throw CommandFailure(
-        "no node knows a leader: a majority of the voters must run and reach one another",
+        "the cluster has no leader: a majority of the voters must be running and able to reach "
+          + "each other",
         status: .unavailable)
     }
   }

@@ -24,7 +24,8 @@ struct TxnCommand: AsyncParsableCommand {
     let answer = try await connection.client().transact(document: document)
     try Printer.print(as: .json, json: answer.document, [])
     if !answer.succeeded {
-      throw CommandFailure("a comparison failed: the failure branch was done", status: .negative)
+      throw CommandFailure(
+        "a comparison failed: the failure branch was executed", status: .negative)
     }
   }
 }

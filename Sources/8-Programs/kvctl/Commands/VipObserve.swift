@@ -63,7 +63,7 @@ struct VipObserve: AsyncParsableCommand {
   ) async throws -> IPAddress {
     if let text {
       guard let address = IPAddress(text) else {
-        throw CommandFailure("'\(text)' is no IP address", status: .usage)
+        throw CommandFailure("'\(text)' is not an IP address", status: .usage)
       }
       return address
     }
@@ -71,7 +71,7 @@ struct VipObserve: AsyncParsableCommand {
       connection.resolved(), timeout: min(connection.timeout.duration, .milliseconds(1500)))
     let host = view.status.vip.flatMap { IPAddress.host(of: $0.address) }
     guard let host else {
-      throw CommandFailure("the cluster names no address: give --address", status: .usage)
+      throw CommandFailure("the cluster has no VIP: give --address", status: .usage)
     }
     return host
   }

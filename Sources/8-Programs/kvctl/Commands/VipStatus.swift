@@ -18,14 +18,16 @@ struct VipStatus: AsyncParsableCommand {
         kvctl vip status
       """)
 
+  @Flag(help: "Also show each node's MAC address.")
+  var wide = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let view = try await AddressView.gather(connection)
-    try Printer.print(as: output.format, json: view.document, view.lines)
+    try Printer.print(as: output.format, json: view.document, view.lines(isWide: wide))
     guard !view.holders.isEmpty else {
-      throw CommandFailure("nobody holds the address", status: .unavailable)
+      throw CommandFailure("no node holds the VIP", status: .unavailable)
     }
   }
 }
@@ -48,16 +50,17 @@ struct VipAnnounce: AsyncParsableCommand {
   func run() async throws {
     let view = try await AddressView.gather(connection)
     guard let holder = view.holders.first, let endpoint = holder.endpoint else {
-      throw CommandFailure("nobody holds the address", status: .unavailable)
+      throw CommandFailure("no node holds the VIP", status: .unavailable)
     }
     let client = Dialing.client(endpoint, within: connection.timeout.duration)
     defer { client.close() }
     let report = try await client.announceAddress()
     guard report.heldTerm != nil else {
-      throw CommandFailure("\(holder.id) has just let go of it: try again", status: .unavailable)
+      throw CommandFailure(
+        "\(holder.id) has just released the VIP: try again", status: .unavailable)
     }
     try Printer.print(
       output.format == .json
-        ? #"{"announced":\#(holder.id.number)}"# : "\(holder.id) announces the address")
+        ? #"{"announced":\#(holder.id.number)}"# : "\(holder.id) is announcing the VIP")
   }
 }

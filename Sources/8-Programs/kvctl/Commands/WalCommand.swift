@@ -24,7 +24,7 @@ struct WalCommand: ParsableCommand {
         try LogInspection(files).run(visit)
       } catch {
         if case .file(.notFound) = error {
-          throw CommandFailure("\(directory) is no data directory of a node: name DIR/nK")
+          throw CommandFailure("\(directory) is not a node's data directory: give DIR/nK")
         }
         throw CommandFailure("\(directory): \(error)")
       }
@@ -81,9 +81,9 @@ struct WalCommand: ParsableCommand {
       try Printer.print(as: output.format, json: summary.document, summary.lines)
       guard summary.troubles.isEmpty else {
         throw CommandFailure(
-          "\(subject.directory): \(summary.troubles.count) findings; a faulty record is repaired "
-            + "from the other nodes when the node runs; for damage, empty the directory and start "
-            + "the node: while the others have a majority they fill it")
+          "\(subject.directory): \(summary.troubles.count) problems. Faulty records are repaired "
+            + "from the other nodes when the node runs. For other damage, empty the directory "
+            + "and start the node; it is resynchronized if the others have a quorum")
       }
     }
   }

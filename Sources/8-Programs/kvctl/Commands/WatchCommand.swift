@@ -38,7 +38,7 @@ struct WatchCommand: AsyncParsableCommand {
   func validate() throws {
     guard from != 0 else { throw ValidationError("Revisions begin with 1.") }
     guard prefix || !key.bytes.isEmpty else {
-      throw ValidationError("A key has a byte at least; every key is --prefix \"\".")
+      throw ValidationError("The key is empty. To watch all keys, use --prefix \"\".")
     }
   }
 

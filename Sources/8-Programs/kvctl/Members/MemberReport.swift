@@ -7,6 +7,8 @@ struct MemberReport {
   let membership: MembershipAnswer
   /// As the server wrote it.
   let document: [UInt8]
+  /// Whether to show the columns that do not fit 80 characters.
+  var isWide = false
 
   func print(as format: OutputFormat) throws(OutputFault) {
     try Printer.print(as: format, json: document, lines)
@@ -14,7 +16,7 @@ struct MemberReport {
 
   var lines: [String] {
     var table = Table([
-      ("NODE", .left), ("STANDING", .left), ("PEERS", .left), ("CLIENTS", .left), ("DISK", .left),
+      ("NODE", .left), ("STATUS", .left), ("PEERS", .left), ("CLIENTS", .left), ("DISK", .left),
       ("LAG", .right),
     ])
     for member in membership.members {
@@ -24,15 +26,17 @@ struct MemberReport {
       ])
     }
     var notes: [String] = []
-    if membership.leader == nil { notes.append("no leader is known: this may be an old view") }
-    if membership.isJoint || !membership.isCommitted { notes.append("a change is under way") }
-    return table.lines + notes
+    if membership.leader == nil { notes.append("no leader is known: this list may be stale") }
+    if membership.isJoint || !membership.isCommitted {
+      notes.append("a membership change is in progress")
+    }
+    return table.omitting(isWide ? [] : ["DISK"]).lines + notes
   }
 
   private func words(_ member: MembershipAnswer.Member) -> String {
     var words = member.standing.rawValue
     if let old = member.replaces { words += " for \(old)" }
-    if member.id == membership.leader { words += ", leads" }
+    if member.id == membership.leader { words += ", leader" }
     return words
   }
 }

@@ -25,6 +25,8 @@ struct WaitingOptions: ParsableArguments {
       return try MemberReport(membership: membership, document: document).print(as: .json)
     }
     try Printer.print(
-      noWait ? "begun: see kvctl member ls" : MemberArrival.sentence(node, reached: goal))
+      noWait
+        ? "the change has started: see kvctl member ls"
+        : MemberArrival.sentence(node, reached: goal))
   }
 }

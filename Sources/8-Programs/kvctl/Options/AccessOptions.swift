@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClusterAdmin
 internal import KeyValueClient
+internal import Synchronization
 
 /// Whom a command trusts, and as whom it asks.
 struct AccessOptions: ParsableArguments {
@@ -48,7 +49,9 @@ struct AccessOptions: ParsableArguments {
 
   /// Where to ask; from now on this process encrypts as they need it.
   func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
-    try places(endpoints, in: savedContext(beside: endpoints))
+    let saved = try savedContext(beside: endpoints)
+    if let saved, authorityFile == nil { Departure.context.withLock { $0 = saved } }
+    return try places(endpoints, in: saved)
   }
 
   func places(

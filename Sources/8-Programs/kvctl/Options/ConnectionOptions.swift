@@ -48,7 +48,7 @@ struct ConnectionOptions: ParsableArguments {
       let trimmed = part.drop { $0 == " " }
       let host = trimmed.hasSuffix("/") ? trimmed.dropLast() : trimmed
       guard let endpoint = Endpoint(trimmed) ?? Endpoint(host + ":7379") else {
-        throw CommandFailure("'\(trimmed)' is no endpoint: write host:port", status: .usage)
+        throw CommandFailure("'\(trimmed)' is not a valid endpoint: use host:port", status: .usage)
       }
       found.append(endpoint)
     }

@@ -6,7 +6,7 @@ enum NodeList {
     var ids: [UInt64] = []
     for part in text.split(separator: ",", omittingEmptySubsequences: false) {
       guard let id = NodeText(argument: String(part))?.number, id > 0, !ids.contains(id) else {
-        throw CommandFailure("\(option) wants node ids, as in 1,3", status: .usage)
+        throw CommandFailure("\(option) needs node IDs, such as 1,3", status: .usage)
       }
       ids.append(id)
     }

@@ -22,7 +22,7 @@ struct PointInTime: CustomStringConvertible, Sendable {
     }
     guard seconds <= now else {
       let example = LogTime(milliseconds: UInt64(max(0, now - 86_400)) * 1000).utc.prefix(10)
-      throw ValidationError("that is still to come; for another day write '\(example) 14:05'")
+      throw ValidationError("that time is in the future; for another day write '\(example) 14:05'")
     }
     time = LogTime(milliseconds: UInt64(seconds) * 1000)
   }

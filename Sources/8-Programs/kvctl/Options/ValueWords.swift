@@ -64,8 +64,8 @@ enum ValueWords {
 
   private static func refusal(_ command: String, _ word: String) -> CommandFailure {
     CommandFailure(
-      "\(word) is taken for an option, and nothing was written: a key or value that begins with - "
-        + "stands behind --, as in kvctl \(command) -- KEY VALUE; options stand before the key",
+      "\(word) looks like an option, so nothing was written: put options before the key, and -- "
+        + "before a key or value that begins with -, as in kvctl \(command) -- KEY VALUE",
       status: .usage)
   }
 }

@@ -20,7 +20,7 @@ struct BenchReport {
   }
 
   var lines: [String] {
-    let load = plan.rate.map { "\(Figures.grouped(Int($0)))/s asked" } ?? "closed loop"
+    let load = plan.rate.map { "\(Figures.grouped(Int($0)))/s requested" } ?? "closed loop"
     let headline =
       "\(plan.connections) connections, \(load), \(Figures.grouped(plan.keys)) keys, "
       + "\(plan.valueSize)-byte values, \(Figures.seconds(tally.seconds))"
@@ -37,19 +37,19 @@ struct BenchReport {
 
   private var troubles: [String] {
     let pause =
-      "longest time without an answer: \(Figures.latency(tally.longestPause)), "
-      + "until \(Figures.seconds(Double(tally.longestPauseEnd) / 1e9))"
+      "longest time without a response: \(Figures.latency(tally.longestPause)), until "
+      + "\(Figures.seconds(Double(tally.longestPauseEnd) / 1e9))"
     let machine =
-      "the machine itself stood still for up to \(Figures.latency(tally.longestMachinePause)); "
-      + "without that: \(Figures.latency(tally.longestOwnPause))"
+      "this machine paused for up to \(Figures.latency(tally.longestMachinePause)); without that: "
+      + "\(Figures.latency(tally.longestOwnPause))"
     return [pause, machine] + counts
   }
 
   private var counts: [String] {
     [
       (tally.missing, "gets found no key (--fill writes them first)"),
-      (tally.busy, "requests were told to come back later (429)"),
-      (tally.refused, "requests were refused" + (tally.refusal.map { ": \($0)" } ?? "")),
+      (tally.busy, "requests were throttled (429)"),
+      (tally.refused, "requests were rejected" + (tally.refusal.map { ": \($0)" } ?? "")),
       (tally.lost, "requests were lost"),
       (tally.notSent, "requests were due and could not be sent: every connection was busy"),
     ].filter { $0.0 > 0 }.map { "\(Figures.grouped($0.0)) \($0.1)" }

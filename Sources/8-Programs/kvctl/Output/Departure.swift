@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import Certificates
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import Glibc
 internal import KeyValueClient
 internal import Synchronization
@@ -12,9 +13,22 @@ enum Departure {
   /// Advice for the case that the node turns out to need TLS.
   static let hint = Mutex<String?>(nil)
 
+  /// The saved context whose CA this command trusts, if any.
+  static let context = Mutex<ClusterContext?>(nil)
+
+  /// With a saved context, an untrusted certificate is fixed by saving the context again.
+  static func advice(_ message: String, in context: ClusterContext?) -> String {
+    guard let context, let url = context.urls.first else { return message }
+    return message.replacing(
+      Encryption.untrustedAdvice,
+      with: "if the cluster's CA has changed, update the context with kvctl login \(url) "
+        + "--context \(context.name); to use another cluster, run kvctl context unset")
+  }
+
   private static func complain(_ message: String) {
     let hint = message.contains("speaks TLS") ? hint.withLock(\.self) : nil
-    Terminal.complain(hint.map { "this node requires TLS: \($0)" } ?? message)
+    Terminal.complain(
+      hint.map { "this node requires TLS: \($0)" } ?? advice(message, in: context.withLock(\.self)))
   }
 
   static func leave(_ error: any Error) -> Never {
@@ -29,13 +43,13 @@ enum Departure {
       complain("\(error.code.rawValue): \(error.message)")
       exit(Status(error).rawValue)
     case let failure as ExchangeFailure:
-      Terminal.complain("\(words(failure)); check that the cluster runs (kvctl status)")
+      complain("\(failure); check that the cluster runs (kvctl status)")
       exit(Status.unavailable.rawValue)
     case let fault as OutputFault:
       // The reader closed the pipe, which is no failure.
       guard fault.code != EPIPE else { exit(Status.done.rawValue) }
       Terminal.complain(
-        "cannot write the output, what stands there is not all of it: "
+        "cannot write the output, so it is incomplete: "
           + String(cString: strerror(fault.code)))
       exit(Status.failed.rawValue)
     default:
@@ -51,16 +65,8 @@ enum Departure {
       exit(Status.done.rawValue)
     }
     let message = Kvctl.message(for: error)
-    Terminal.complain(message + (message.hasSuffix(".") ? "" : ".") + " kvctl help says more")
+    Terminal.complain(message + (message.hasSuffix(".") ? "" : ".") + " See kvctl --help.")
     exit(Status.usage.rawValue)
-  }
-
-  private static func words(_ failure: ExchangeFailure) -> String {
-    switch failure {
-    case .notSent(let why), .tlsRejected(let why), .lost(let why): why
-    case .timedOut: "no reply in time"
-    case .replyTooLarge: "a reply that is too long"
-    }
   }
 }
 

@@ -1,10 +1,17 @@
 internal import LineOutput
 
 /// Aligned columns for people. Control characters in cells are escaped.
+///
+/// Commands choose columns that fit 80 characters with typical data. If longer cells make a table
+/// wider than the terminal, it is rearranged. A pipe always gets one line per row.
 struct Table {
   enum Alignment { case left, right }
 
-  private let alignments: [Alignment]
+  /// Text columns up to this width are neither moved nor wrapped: it holds an IPv4 endpoint.
+  private static let narrow = 21
+
+  private var alignments: [Alignment]
+  /// The first row holds the headings.
   private var rows: [[String]]
 
   /// - Precondition: as many alignments as headings, and as many cells in each row.
@@ -19,36 +26,46 @@ struct Table {
     rows.append(cells.map { ControlCharacters.escape($0) })
   }
 
-  /// The heading and the rows, without line ends. Widths count scalars: keys are printed escaped,
-  /// so nearly all of them are one column wide. On a terminal the last column goes on in the next
-  /// line, or is cut where it is one word.
+  /// The table without the columns that have these headings.
+  func omitting(_ headings: [String]) -> Table {
+    var table = self
+    for column in alignments.indices.reversed() where headings.contains(rows[0][column]) {
+      table.remove(column)
+    }
+    return table
+  }
+
+  /// The headings and the rows, without line ends, fitted to the terminal if there is one.
   var lines: [String] {
-    // A full line would lose its last letter to whoever then clears the rest of it.
+    // A full line would lose its last character when `top` clears the rest of the line.
     lines(width: Terminal.columns(of: .output).map { $0 - 1 })
   }
 
+  /// Makes room in three steps: the last column wraps; long text columns move below their rows;
+  /// long cells of the first column get a line of their own.
   func lines(width: Int?) -> [String] {
+    guard let width else { return aligned }
     var table = self
-    if let width { table.fit(width) }
-    return table.wholeLines
-  }
-
-  private mutating func fit(_ width: Int) {
-    let last = alignments.count - 1
-    let others = (0..<last).reduce(0) { sum, column in
-      sum + 2 + (rows.map { $0[column].unicodeScalars.count }.max() ?? 0)
-    }
-    let room = width - others
-    guard room >= 4 else { return }
-    rows = rows.flatMap { row in
-      Self.fold(row[last], room).enumerated().map { number, part in
-        (number == 0 ? Array(row[..<last]) : Array(repeating: "", count: last)) + [part]
+    var below = rows.map { _ in [String]() }
+    while table.leastWidth > width, let column = table.widestInnerText {
+      let cells = table.remove(column)
+      for row in cells.indices.dropFirst() where !cells[row].isEmpty {
+        below[row].append("  \(cells[0]): \(cells[row])")
       }
     }
+    let firstWidth = max(table.widths[0] - (table.leastWidth - width), Self.narrow)
+    let above = table.extractFirstCells(longerThan: firstWidth)
+    let wrapped = table.wrappedRows(width)
+    table.rows = wrapped.flatMap(\.self)
+    var lines = table.aligned[...]
+    return wrapped.indices.flatMap { row in
+      defer { lines.removeFirst(wrapped[row].count) }
+      return above[row] + lines.prefix(wrapped[row].count) + below[row]
+    }
   }
 
-  /// The text in parts of at most `room` columns, broken at spaces.
-  private static func fold(_ text: String, _ room: Int) -> [String] {
+  /// The text in parts of at most `room` columns, broken at spaces. A longer word is cut.
+  static func fold(_ text: String, _ room: Int) -> [String] {
     var parts: [String] = []
     for word in text.split(separator: " ", omittingEmptySubsequences: false) {
       if let part = parts.last, part.count + 1 + word.count <= room {
@@ -60,10 +77,51 @@ struct Table {
     return parts
   }
 
-  private var wholeLines: [String] {
-    let widths = alignments.indices.map { column in
-      rows.map { $0[column].unicodeScalars.count }.max() ?? 0
+  /// Widths count scalars: keys are printed escaped, so nearly all of them are one column wide.
+  private var widths: [Int] {
+    alignments.indices.map { column in rows.map { $0[column].unicodeScalars.count }.max() ?? 0 }
+  }
+
+  private var lastColumnOffset: Int { widths.dropLast().reduce(0) { $0 + $1 + 2 } }
+
+  /// The width with the last column wrapped.
+  private var leastWidth: Int { lastColumnOffset + min(widths.last ?? 0, Self.narrow) }
+
+  private var widestInnerText: Int? {
+    let widths = widths
+    return alignments.indices.dropFirst().dropLast()
+      .filter { alignments[$0] == .left && widths[$0] > Self.narrow }
+      .max { widths[$0] < widths[$1] }
+  }
+
+  @discardableResult
+  private mutating func remove(_ column: Int) -> [String] {
+    alignments.remove(at: column)
+    return rows.indices.map { rows[$0].remove(at: column) }
+  }
+
+  /// Empties the long cells of the first column, and returns for each row the cell, if it was one.
+  private mutating func extractFirstCells(longerThan limit: Int) -> [[String]] {
+    rows.indices.map { row in
+      guard rows[row][0].unicodeScalars.count > limit else { return [] }
+      defer { rows[row][0] = "" }
+      return [rows[row][0]]
     }
+  }
+
+  /// Each row, followed by the rows in which its last cell continues.
+  private func wrappedRows(_ width: Int) -> [[[String]]] {
+    let (last, room) = (alignments.count - 1, width - lastColumnOffset)
+    guard room >= 4, alignments[last] == .left else { return rows.map { [$0] } }
+    return rows.map { row in
+      Self.fold(row[last], room).enumerated().map { number, part in
+        (number == 0 ? Array(row[..<last]) : Array(repeating: "", count: last)) + [part]
+      }
+    }
+  }
+
+  private var aligned: [String] {
+    let widths = widths
     return rows.enumerated().map { number, row in
       var line = ""
       for (column, cell) in row.enumerated() {

@@ -80,7 +80,7 @@ enum Terminal {
 
   /// Throws unless whoever sits at the terminal types `word`.
   static func ask(_ question: String, toType word: String) throws(CommandFailure) {
-    write("\(question) Type \(word) to go on: ", to: .error)
+    write("\(question) Type \(word) to continue: ", to: .error)
     guard readLine()?.filter({ $0 != " " }) == word else {
       throw CommandFailure("nothing was changed")
     }

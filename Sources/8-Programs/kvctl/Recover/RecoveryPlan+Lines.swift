@@ -24,7 +24,7 @@ extension RecoveryPlan {
     let store = state.store
     lines += [
       "",
-      "best       \(copies[best].directory): its log ends latest, at "
+      "best       \(copies[best].directory): has the latest log, up to "
         + Self.words(copies[best].last),
       "kept       everything up to \(Self.words(kept)), written \(keptTime.utc):",
       "           \(Figures.counted(store.statistics.keys, "key")) at revision "
@@ -34,7 +34,7 @@ extension RecoveryPlan {
     let rest = Figures.grouped(kept.index.distance(from: proven))
     lines.append(
       proven == .zero
-        ? "proven     no snapshot proves what was committed: all is kept, acknowledged or not"
+        ? "proven     no snapshot shows what was committed: all entries are kept"
         : "proven     entries up to \(proven.number) were committed: a snapshot holds them; the "
           + "\(rest) after it are kept, acknowledged or not")
     lines += lossLines + addressLines
@@ -45,21 +45,21 @@ extension RecoveryPlan {
     let places = membership.members.values.map { "\($0.id.number) at \($0.peerAddress)" }
     guard !hasQuorum || moved.isEmpty else {
       return [
-        "next       nothing is lost, and no recovery is needed: tell the nodes where the members "
-          + "are, and start them",
+        "next       nothing is lost, and no recovery is needed: update the member addresses, and "
+          + "start the nodes",
         "           \(addressCommand)",
       ]
     }
     guard !hasQuorum else {
       return [
         "next       these disks are a majority: no recovery is needed, start their nodes",
-        "           they look for each other there: \(places.joined(separator: ", "));",
+        "           their peer addresses: \(places.joined(separator: ", "));",
         "           if their machines have other addresses now: kvctl recover address",
       ]
     }
     return [
-      "next       if the other machines live and have other addresses: kvctl recover address; "
-        + "nothing is lost then",
+      "next       if the other machines only changed addresses, nothing is lost: kvctl recover "
+        + "address",
       "           if they are gone for good: kvctl recover apply "
         + "\(copies.map(\.directory).joined(separator: " ")) writes epoch \(nextCluster.epoch)",
     ]
@@ -69,7 +69,7 @@ extension RecoveryPlan {
     moved.map { member, file in
       Terminal.styled(
         """
-        moved      node \(member.id.number) listens at \(file.peer), and the others look for it at \
+        moved      node \(member.id.number) listens at \(file.peer), but the others expect it at \
         \(member.peerAddress)
         """, .red)
     }
@@ -77,19 +77,19 @@ extension RecoveryPlan {
 
   private var table: Table {
     var table = Table([
-      ("DIRECTORY", .left), ("NODE", .right), ("DISK", .left), ("BALLOT", .left), ("LOG", .left),
-      ("SNAPSHOT", .left), ("FAULTY", .right),
+      ("DIRECTORY", .left), ("NODE", .right), ("TERM", .right), ("LOG", .left),
+      ("LOG TERM", .right), ("SNAPSHOT", .right), ("CORRUPT", .right),
     ])
     for copy in copies {
       let contents = copy.contents
       let first = contents.slots.first?.position.index.number
-      let log = first.map { "\($0) to \(Self.words(copy.last))" } ?? "empty"
-      let snapshot = contents.snapshots.first.map { Self.words($0.descriptor.position) }
+      let log = first.map { "\($0)-\(copy.last.index.number)" } ?? "empty"
+      let snapshot = contents.snapshots.first.map { "\($0.descriptor.position.index.number)" }
       table.add([
-        copy.directory, "\(copy.node.number)", "\(contents.identity.incarnation)",
-        contents.ballot.map { "term \($0.term.number)" } ?? "lost",
-        log + (contents.isLogCut ? ", cut" : ""),
-        snapshot ?? "-", "\(copy.faulty.count)",
+        copy.directory, "\(copy.node.number)",
+        contents.ballot.map { "\($0.term.number)" } ?? "lost",
+        log + (contents.isLogCut ? ", cut" : ""), "\(copy.last.term.number)", snapshot ?? "-",
+        "\(copy.faulty.count)",
       ])
     }
     return table
@@ -115,9 +115,9 @@ extension RecoveryPlan {
     if mayLoseMore {
       lines.append(
         Terminal.styled(
-          "at risk    writes acknowledged after entry \(kept.index.number): between 0 and all "
-            + "that was written since \(keptTime.utc); nodes \(Self.list(lostVoters)) were a "
-            + "majority without these disks", .yellow))
+          "at risk    writes acknowledged after entry \(kept.index.number): possibly everything "
+            + "since \(keptTime.utc); nodes \(Self.list(lostVoters)) were a majority without "
+            + "these disks", .yellow))
     } else if hole == nil {
       lines.append(
         Terminal.styled(

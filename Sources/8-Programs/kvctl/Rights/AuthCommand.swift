@@ -25,7 +25,8 @@ struct AuthCommand: AsyncParsableCommand {
         try printer.line(document)
       } else {
         let name = status.user.map { "; you are \($0)" } ?? ""
-        try printer.line(status.isEnabled ? "users must sign in\(name)" : "open to everybody")
+        try printer.line(
+          status.isEnabled ? "authentication is enabled\(name)" : "authentication is disabled")
       }
       try printer.flush()
     }
@@ -61,7 +62,7 @@ struct AuthCommand: AsyncParsableCommand {
           user: "root", password: password)
         try LoginFile.keep(token, for: try connection.resolved())
       }
-      Terminal.write("users must sign in now: kvctl login, or --user NAME\n", to: .error)
+      Terminal.write("authentication is enabled: use kvctl login, or --user NAME\n", to: .error)
     }
   }
 

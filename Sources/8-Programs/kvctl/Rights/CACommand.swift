@@ -58,7 +58,8 @@ struct CACommand: AsyncParsableCommand {
       }
       guard FileKind.of(file) == .nothing || force && FileKind.of(file) == .other else {
         throw CommandFailure(
-          "\(file) exists or is no regular file: name a new file, or pass --force", status: .usage)
+          "\(file) exists or is not a regular file: name a new file, or pass --force",
+          status: .usage)
       }
       try SecretFile.write(authority.exportText, to: file, isSecret: true)
       try Printer.print("wrote \(file); it grants full control of the cluster")
@@ -92,7 +93,7 @@ struct CACommand: AsyncParsableCommand {
 
     func validate() throws {
       guard token == nil || compromised && !finish else {
-        throw ValidationError("A token goes with --compromised, and not with --finish.")
+        throw ValidationError("A token needs --compromised, and cannot be combined with --finish.")
       }
     }
 
@@ -110,7 +111,7 @@ struct CACommand: AsyncParsableCommand {
       }
       guard let text = token else { return try await replace(rotation, then: again) }
       guard let token = JoinToken(text) else {
-        throw CommandFailure("this is no token: paste the whole line", status: .usage)
+        throw CommandFailure("the token is invalid: paste the whole line", status: .usage)
       }
       try await rotation.follow(token)
       try Printer.print("this machine trusts only the new CA")

@@ -2,19 +2,21 @@ internal import ArgumentParser
 internal import ClusterAdmin
 internal import Glibc
 internal import KeyValueClient
+internal import NetworkTypes
 
 struct LoginCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "login", abstract: "Log in, and save the cluster and a token for later commands.",
     discussion: """
       With a URL, the endpoints and the CA are saved as a context, which later commands use. \
-      Compare the CA's fingerprint with that of kvctl ca show on a member.
+      Compare the CA's fingerprint with that of kvctl ca show on a member. https:// can be \
+      omitted, unless the only argument is a host name, which is taken for a user name.
 
       The token is saved in ~/.config/quoin/login and used only for the same endpoints. It expires \
       after 12 hours, or when the user's password or permissions change. kvctl logout deletes it.
 
       Examples:
-        kvctl login https://10.0.0.100 ann
+        kvctl login 10.0.0.100 ann
         kvctl login https://10.0.0.100 ann --context production
         kvctl login ann
       """)
@@ -27,15 +29,41 @@ struct LoginCommand: AsyncParsableCommand {
   var fingerprint: String?
   @OptionGroup var connection: ConnectionOptions
 
-  private var url: String? { words.first { $0.contains("://") } }
-  private var user: String? { words.first { !$0.contains("://") } }
+  private var addressIndex: Int? {
+    if let index = words.firstIndex(where: { $0.contains("://") }) { return index }
+    if let index = words.firstIndex(where: Self.isAddress) { return index }
+    // A host name looks like a user name, unless something else shows that it is none.
+    let isHost = words.count > 1 || fingerprint != nil || connection.access.user != nil
+    return isHost ? words.indices.first : nil
+  }
+
+  var url: String? {
+    addressIndex.map { index in
+      let word = words[index]
+      if word.contains("://") { return word }
+      return IPAddress(word)?.family == .v6 ? "https://[\(word)]" : "https://\(word)"
+    }
+  }
+
+  var user: String? {
+    words.indices.first { $0 != addressIndex && !words[$0].contains("://") }.map { words[$0] }
+  }
+
+  /// An IP address or localhost, or a domain name with port 7379. Other words with a colon are a
+  /// user and a password.
+  private static func isAddress(_ word: String) -> Bool {
+    if IPAddress(word) != nil { return true }
+    guard let host = (Endpoint(word) ?? Endpoint(word + ":7379"))?.host else { return false }
+    return IPAddress(host) != nil || host == "localhost"
+      || host.contains(".") && word.hasSuffix(":7379")
+  }
 
   func validate() throws {
     guard words.count == [url, user].count(where: { $0 != nil }) else {
       throw ValidationError("Give a URL such as https://10.0.0.100, a user name, or one of each.")
     }
     guard url != nil || fingerprint == nil else {
-      throw ValidationError("--fingerprint goes with a URL.")
+      throw ValidationError("--fingerprint needs a URL.")
     }
   }
 
@@ -85,6 +113,8 @@ struct LogoutCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "logout", abstract: "Delete the saved login token for this cluster.",
     discussion: """
+      The current context stays selected. kvctl context unset returns to this machine's cluster.
+
       Examples:
         kvctl logout
       """)
@@ -93,5 +123,11 @@ struct LogoutCommand: AsyncParsableCommand {
 
   func run() async throws {
     try LoginFile.keep(nil, for: try connection.access.places(connection.endpoints))
+    guard let context = try connection.access.savedContext(beside: connection.endpoints),
+      context.name == ClusterContext.current
+    else { return }
+    Terminal.write(
+      "logged out; the current context is still \(context.name): kvctl context unset leaves it\n",
+      to: .error)
   }
 }

@@ -101,7 +101,8 @@ struct RoleCommand: AsyncParsableCommand {
 
     func run() async throws {
       guard let access = Permission.Access(text: access) else {
-        throw CommandFailure("say read, write or readwrite, not '\(access)'", status: .usage)
+        throw CommandFailure(
+          "the permission must be read, write or readwrite, not '\(access)'", status: .usage)
       }
       try await connection.client().grantPermission(access, on: keys.range, toRole: name)
       if keys.range.end == .single, let last = keys.key.bytes.last, "*/".utf8.contains(last) {

@@ -51,10 +51,10 @@ enum SignIn {
   static func newPassword(of user: String, _ file: String?) throws(CommandFailure) -> String {
     if let file { return try read(file) }
     let first = try Terminal.askSecret("New password of \(user): ")
-    guard !first.isEmpty else { throw CommandFailure("an empty password lets nobody in") }
+    guard !first.isEmpty else { throw CommandFailure("the password must not be empty") }
     guard Terminal.canAsk else { return first }
-    guard try Terminal.askSecret("Once more: ") == first else {
-      throw CommandFailure("these were two different passwords; nothing was changed")
+    guard try Terminal.askSecret("Repeat the password: ") == first else {
+      throw CommandFailure("the passwords do not match; nothing was changed")
     }
     return first
   }

@@ -29,7 +29,7 @@ struct UsersCommand: AsyncParsableCommand {
       case .json: try printer.line(document)
       case .simple: for user in users { try printer.line(user.name) }
       case .table:
-        var table = Table([("USER", .left), ("ROLES", .left), ("SIGNS IN WITH", .left)])
+        var table = Table([("USER", .left), ("ROLES", .left), ("AUTHENTICATION", .left)])
         for user in users {
           table.add([
             user.name, user.roles.joined(separator: ", "),

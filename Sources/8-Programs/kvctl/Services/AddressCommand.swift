@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import Glibc
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -21,8 +22,9 @@ struct AddressCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "ls", abstract: "List service addresses, their holders and standby nodes.",
       discussion: """
-        MAY FAIL is the number of further nodes that can fail, one at a time, before no node can \
-        hold the address. -o json prints the response of GET /v1/addresses.
+        FOR is how long the holder has had the address. MAY FAIL is the number of further nodes \
+        that can fail, one at a time, before no node can hold it. Nodes that are not HEALTHY are \
+        listed below the table, with the reason. -o json prints the response of GET /v1/addresses.
 
         Examples:
           kvctl address ls
@@ -38,7 +40,8 @@ struct AddressCommand: AsyncParsableCommand {
       switch output.format {
       case .json: try printer.line(document)
       case .simple, .table:
-        for line in list.table.lines { try printer.line(line) }
+        let now = LogTime(milliseconds: UInt64(time(nil)) * 1000)
+        for line in list.lines(at: now) { try printer.line(line) }
       }
       try printer.flush()
     }
@@ -87,7 +90,7 @@ struct AddressCommand: AsyncParsableCommand {
       }
       guard isThere else {
         throw CommandFailure(
-          "\(address) is not on node \(to) yet: `kvctl address ls` says what is in the way")
+          "\(address) is not on node \(to) yet: `kvctl address ls` shows why")
       }
     }
   }
@@ -112,30 +115,10 @@ struct AddressHistoryCommand: AsyncParsableCommand {
     let list = try await connection.client().serviceAddresses()
     let found = list.addresses.filter { $0.address == name || $0.name == name }
     guard !found.isEmpty else {
-      throw CommandFailure("no address is called \(name): see kvctl address ls", status: .negative)
+      throw CommandFailure(
+        "there is no service address \(name): see kvctl address ls", status: .negative)
     }
-    var table = Table([
-      ("ADDRESS", .left), ("NODE", .right), ("FROM", .left), ("UNTIL", .left), ("GAP", .right),
-      ("WHY", .left),
-    ])
-    for address in found {
-      var last: LogTime?
-      func add(_ node: NodeID, from: LogTime, until: LogTime?, _ reason: ServiceReason?) {
-        let gap = last.map { "\(from.milliseconds - min($0, from).milliseconds)" }
-        table.add([
-          address.address, "\(node.number)", from.utc, until?.utc ?? "now", gap ?? "",
-          reason?.rawValue ?? "",
-        ])
-        last = until
-      }
-      for past in address.history {
-        add(past.node, from: past.from, until: past.until, past.reason)
-      }
-      if let holder = address.holder, let since = address.since {
-        add(holder, from: since, until: nil, address.reason)
-      }
-    }
-    try Printer.print(table.lines)
+    try Printer.print(ServiceAddressList.history(of: found).lines)
   }
 }
 

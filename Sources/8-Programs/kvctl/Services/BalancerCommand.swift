@@ -156,11 +156,19 @@ struct BalancerCommand: AsyncParsableCommand {
           ("backends", definition["backends"]), ("prefix", definition["backend_prefix"]),
           ("state", health?.remark),
         ]
-        try Printer.print(
-          [address.name]
-            + lines.compactMap { label, text in
-              text.map { "  " + label + String(repeating: " ", count: 10 - label.count) + $0 }
-            })
+        try Printer.print([address.name] + lines.flatMap { Self.field($0, $1) })
+      }
+    }
+
+    /// A labelled value within 80 columns. A list continues on further lines.
+    static func field(_ label: String, _ text: String?) -> [String] {
+      guard let text else { return [] }
+      let spaced = text.replacing(", ", with: ",").replacing(",", with: ", ")
+      // A key prefix is shown verbatim.
+      let parts = label == "prefix" ? [text] : Table.fold(spaced, 67)
+      return parts.enumerated().map { number, part in
+        let label = number == 0 ? label : ""
+        return "  " + label + String(repeating: " ", count: 10 - label.count) + part
       }
     }
   }

@@ -25,7 +25,7 @@ struct NodeCommand: AsyncParsableCommand {
       let client = try connection.client()
       let members = try await client.members().members
       guard members.contains(where: { $0.id.number == id.number }) else {
-        throw CommandFailure("node \(id) is no member: see kvctl member ls", status: .negative)
+        throw CommandFailure("node \(id) is not a member: see kvctl member ls", status: .negative)
       }
       try await client.drainMember(NodeID(id.number), ifUnknown: .sendAgain)
       let isEmpty = try await ServiceWait(client, connection.timeout).until { list in
@@ -33,7 +33,8 @@ struct NodeCommand: AsyncParsableCommand {
       }
       guard isEmpty else {
         throw CommandFailure(
-          "node \(id) is drained and still holds what nobody else can: see kvctl address ls")
+          "node \(id) is drained, but still holds an address that no other node can take: see "
+            + "kvctl address ls")
       }
     }
   }

@@ -1,32 +1,67 @@
 internal import ClientProtocol
 internal import KeyValueClient
+internal import LineOutput
 internal import RaftTypes
 
 extension ServiceAddressList {
-  /// The output of `kvctl address ls`.
-  var table: Table {
+  /// The output of `kvctl address ls`: a table, then a line for each node that cannot hold one of
+  /// the addresses or has a remark about it.
+  func lines(at now: LogTime) -> [String] {
     var table = Table([
-      ("ADDRESS", .left), ("NAME", .left), ("POLICY", .left), ("HOLDER", .right), ("SINCE", .left),
-      ("MAY FAIL", .right), ("NODES", .left),
+      ("ADDRESS", .left), ("NAME", .left), ("POLICY", .left), ("HOLDER", .right), ("FOR", .right),
+      ("MAY FAIL", .right), ("HEALTHY", .left),
     ])
+    var notes: [String] = []
     for address in addresses {
+      var healthy: [String] = []
+      for node in nodes {
+        let health = node.health.first { $0.address == address.address }
+        let isHealthy = !node.isDrained && health?.state == .healthy
+        if isHealthy { healthy.append("\(node.id.number)") }
+        let remark = health.map { $0.remark.isEmpty ? "" : " (\($0.remark))" } ?? ""
+        guard !isHealthy || !remark.isEmpty else { continue }
+        let state = node.isDrained ? "drained" : health?.state?.rawValue ?? "not reported yet"
+        notes.append("\(address.address) on node \(node.id.number): \(state)\(remark)")
+      }
       let holder = address.holder.map { "\($0.number)" } ?? "nobody"
       table.add([
         address.address, address.name, address.policy?.rawValue ?? "unknown",
-        holder + (address.isMoving ? ", moving" : ""), address.since?.utc ?? "",
-        "\(address.toleratedFailures)", health(of: address.address),
+        holder + (address.isMoving ? ", moving" : ""),
+        address.since.map { Self.age(from: $0, to: now) } ?? "-", "\(address.toleratedFailures)",
+        healthy.isEmpty ? "none" : healthy.joined(separator: ","),
       ])
+    }
+    return table.lines + (notes.isEmpty ? [] : [""] + notes.map { ControlCharacters.escape($0) })
+  }
+
+  /// The output of `kvctl address history`.
+  static func history(of addresses: [Address]) -> Table {
+    var table = Table([
+      ("ADDRESS", .left), ("NODE", .right), ("FROM", .left), ("FOR", .right), ("GAP", .right),
+      ("WHY", .left),
+    ])
+    for address in addresses {
+      var last: LogTime?
+      func add(_ node: NodeID, from: LogTime, until: LogTime?, _ reason: ServiceReason?) {
+        let gap = last.map { "\(from.milliseconds - min($0, from).milliseconds)" }
+        table.add([
+          address.address, "\(node.number)", from.utc,
+          until.map { age(from: from, to: $0) } ?? "current", gap ?? "", reason?.rawValue ?? "",
+        ])
+        last = until
+      }
+      for past in address.history {
+        add(past.node, from: past.from, until: past.until, past.reason)
+      }
+      if let holder = address.holder, let since = address.since {
+        add(holder, from: since, until: nil, address.reason)
+      }
     }
     return table
   }
 
-  /// Each node's health for an address: `1 healthy, 2 failing (is answered with status 503)`.
-  private func health(of address: String) -> String {
-    nodes.map { node in
-      let health = node.health.first { $0.address == address }
-      let remark = health.map { $0.remark.isEmpty ? "" : " (\($0.remark))" } ?? ""
-      let state = node.isDrained ? "drained" : health?.state?.rawValue ?? "not known yet"
-      return "\(node.id.number) \(state)\(remark)"
-    }.joined(separator: ", ")
+  /// The two times may come from different clocks.
+  private static func age(from start: LogTime, to end: LogTime) -> String {
+    Figures.age(milliseconds: end.milliseconds - min(start, end).milliseconds)
   }
 }

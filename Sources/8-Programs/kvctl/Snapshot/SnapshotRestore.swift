@@ -52,7 +52,7 @@ struct SnapshotRestore: ParsableCommand {
       throw ValidationError("--epoch and --new-cluster exclude each other.")
     }
     guard restoreId == nil || node != nil else {
-      throw ValidationError("--restore-id belongs to --node.")
+      throw ValidationError("--restore-id needs --node.")
     }
     guard vip == nil || node == nil else {
       throw ValidationError("--vip is for a cluster on one machine, without --node.")
@@ -86,7 +86,7 @@ struct SnapshotRestore: ParsableCommand {
       try printer.line("made \(data): \(nodes) of cluster \(plan.descriptor.cluster)")
       try printer.line("next       kvctl cluster up --data \(data), or copy each to its machine")
     }
-    try printer.line("revisions  go on after \(restoration.state.revision.number)")
+    try printer.line("revisions  continue after \(restoration.state.revision.number)")
     try printer.flush()
     guard restoration.state.asksWhoCalls else { return }
     let parent = node == nil ? data : try Paths.absolute(data + "/..")

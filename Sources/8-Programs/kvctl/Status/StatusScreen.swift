@@ -4,6 +4,8 @@ internal import RaftTypes
 /// `status` for people: one screen, the worst news first.
 struct StatusScreen {
   let status: ClusterStatus
+  /// Whether to show the columns that do not fit 80 characters.
+  var isWide = false
 
   static let twoVoters =
     "two voters tolerate no failure: add a third or a witness (kvctl setup --join TOKEN "
@@ -11,7 +13,7 @@ struct StatusScreen {
 
   var lines: [String] {
     [verdict, leaderLine, addressLine] + backupLines + learnerLines + levelLines + [""]
-      + nodeTable.lines
+      + nodeTable.omitting(isWide ? [] : ["TERM", "APPLIED", "STATE"]).lines
       + warnings
   }
 
@@ -23,7 +25,7 @@ struct StatusScreen {
 
   private var verdict: String {
     guard !voters.isEmpty else {
-      return Terminal.styled("no member", .red) + "   this node knows no cluster's membership"
+      return Terminal.styled("not a member", .red) + "   this node has not joined a cluster"
     }
     let quorum =
       "\(reachable) of \(voters.count) voters reachable, \(needed) needed" + stragglers + others
@@ -44,7 +46,7 @@ struct StatusScreen {
     guard status.leader != nil, !voters.contains(where: { $0.standing == .leaving }) else {
       return ""
     }
-    return status.canLose < reachable - needed ? ", not all keep up" : ""
+    return status.canLose < reachable - needed ? ", some are lagging" : ""
   }
 
   /// Who belongs to the cluster, or is here, and does not decide.
@@ -54,7 +56,7 @@ struct StatusScreen {
   }
 
   private static func word(_ standing: Standing) -> String {
-    standing == .stranger ? "no member" : standing.rawValue
+    standing == .stranger ? "not a member" : standing.rawValue
   }
 
   private static func role(of node: NodeStatus) -> String {
@@ -107,7 +109,7 @@ struct StatusScreen {
     return [
       behind.isEmpty
         ? "upgrade  ready for \(status.newestLevel): kvctl cluster upgrade"
-        : "upgrade  under way: \(behind) not seen with the newer program yet"
+        : "upgrade  in progress: \(behind) not seen with the newer binary yet"
     ]
   }
 

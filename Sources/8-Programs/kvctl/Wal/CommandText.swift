@@ -17,7 +17,7 @@ enum CommandText {
     case .lease: return "lease"
     case .add: return "add"
     case .release: return "release"
-    case .putFor: return "put for a while"
+    case .putFor: return "put with a TTL"
     case .settle: return "settle"
     case .service: return "address"
     case .rights: return "users and roles"
@@ -28,7 +28,7 @@ enum CommandText {
     switch range.end {
     case .single: short(range.start)
     case .before(let end): "\(short(range.start)) up to \(short(end))"
-    case .unbounded: "\(short(range.start)) and all behind"
+    case .unbounded: "\(short(range.start)) and all later keys"
     }
   }
 

@@ -24,17 +24,17 @@ extension LogFinding {
         "snapshot  \(file.descriptor.position) \(Figures.bytes(UInt64(file.size))) state \(hash)"
       ]
     case .segment(let segment):
-      let reset = segment.isReset ? ", all before is void" : ""
+      let reset = segment.isReset ? ", supersedes earlier segments" : ""
       return ["segment   \(segment.path) after \(segment.base)\(reset)"]
     case .record(let record, let entries):
       let lost = record.lostIdentity.map {
-        ["damaged   \(record.path) at byte \($0): one of the record's two identities is lost"]
+        ["damaged   \(record.path) at byte \($0): one of the record's two headers is corrupt"]
       }
       return (lost ?? []) + entries.map { "\(record.isFill ? "fill  " : "")\($0.text)" }
     case .faulty(let record):
       return [
         "faulty    \(record.first) to \(record.last): the body at \(record.path) byte "
-          + "\(record.offset) rotted"
+          + "\(record.offset) is corrupt"
       ]
     case .tornTail(let path, let offset): return ["torn tail \(path) at byte \(offset)"]
     case .damage(let damage): return ["damage    \(damage)"]
@@ -111,7 +111,7 @@ extension Payload {
 
 extension Ballot? {
   fileprivate var text: String {
-    guard let self else { return "lost: the next start renews the disk's incarnation" }
+    guard let self else { return "lost: the next start assigns a new disk ID" }
     return "term \(self.term.number), vote \(self.vote.map { "\($0)" } ?? "none")"
   }
 }

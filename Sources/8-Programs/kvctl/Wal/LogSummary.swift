@@ -40,7 +40,7 @@ struct LogSummary: Equatable {
       "log       \(Figures.grouped(entries)) entries in \(Figures.grouped(records)) records and "
         + "\(segments) segments: \(span)")
     lines.append("snapshots \(snapshots)")
-    if let tornTail { lines.append("torn tail \(tornTail): the next start cuts it off") }
+    if let tornTail { lines.append("torn tail \(tornTail): the next start truncates it") }
     lines += troubles.map { Terminal.styled($0, .red) }
     if troubles.isEmpty { lines.append(Terminal.styled("sound", .green)) }
     return lines
