@@ -1,6 +1,7 @@
 import ClientProtocol
 import Determinism
 import NetworkTypes
+import RaftTypes
 import Testing
 
 @testable import KeyValueStore
