@@ -57,7 +57,7 @@ struct MemberTests {
     #expect(refusal(4, cluster) == nil)
     #expect(refusal(5, nil)?.contains("belongs to node 5") == true)
     #expect(refusal(4, ClusterID(8, epoch: 1))?.contains("another cluster") == true)
-    #expect(refusal(4, ClusterID(7, epoch: 1))?.contains("data of epoch 1") == true)
+    #expect(refusal(4, ClusterID(7, epoch: 1))?.contains("epoch 1") == true)
     #expect(refusal(4, cluster.with(epochID: 9))?.contains("epoch 2 (ID 9)") == true)
   }
 

@@ -42,7 +42,7 @@ struct PointInTimeTests {
     #expect {
       try PointInTime("05:00Z", now: now)
     } throws: {
-      "\($0)".contains("write '2026-12-20 14:05'")
+      "\($0)".contains("as in '2026-12-20 14:05'")
     }
   }
 }

@@ -176,9 +176,15 @@ struct RecoveryPlanTests {
   func mixed() {
     let one = S.copy(1, [0, 1])
     let wrong: [(SurvivingCopy, String)] = [
-      (S.copy(2, [0, 1], cluster: ClusterID(7, epoch: 3)), "directories of one cluster"),
-      (S.copy(2, [0, 1], cluster: ClusterID(0xC1, epoch: 2)), "n2 is of an earlier epoch"),
-      (S.copy(2, [0, 1], cluster: ClusterID(0xC1, epoch: 4)), "n1 is of an earlier epoch"),
+      (S.copy(2, [0, 1], cluster: ClusterID(7, epoch: 3)), "from only one cluster"),
+      (
+        S.copy(2, [0, 1], cluster: ClusterID(0xC1, epoch: 2)),
+        "n2 is from an earlier recovery epoch"
+      ),
+      (
+        S.copy(2, [0, 1], cluster: ClusterID(0xC1, epoch: 4)),
+        "n1 is from an earlier recovery epoch"
+      ),
       (S.copy(1, [0, 1, 1]), "both belong to node 1"),
     ]
     for (other, says) in wrong {

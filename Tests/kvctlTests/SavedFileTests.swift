@@ -181,7 +181,7 @@ struct SavedFileTests {
       (".ndjson", #"{"key":"a","value":null}"#, "null"),
       (".ndjson", #"{"key":"a","value":"1","value":"2"}"#, "only one value"),
       (".ndjson", #"{"key":true,"value":"1"}"#, "string"), (".json", #"[{"key":"a"}]"#, "jq -c"),
-      (".json", "{", "jq -c ."), (".csv", "b,c,d", "quotation marks"), (".csv", "b", "','"),
+      (".json", "{", "jq -c ."), (".csv", "b,c,d", "quote any value"), (".csv", "b", "','"),
       (".csv", "\"b,2", "closing"), (".csv", "\"b\"c,2", "closing"), (".csv", ",2", "key is empty"),
       (".csv", "key,value", "rows above"),
       (".tsv", "b,2", "--format csv"), (".txt", #"{"key":"b"}"#, "--format ndjson"),

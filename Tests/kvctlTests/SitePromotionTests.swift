@@ -34,10 +34,11 @@ struct SitePromotionTests {
   func rejected() {
     let later = ClusterID(Survivors.cluster.number, epoch: 4)
     let cases: [([UInt64], [NodeAnswer], String)] = [
-      ([4, 5], [], "node 5 does not report"), ([4], [response(5)], "node 5 is running too"),
+      ([4, 5], [], "node 5 did not report"), ([4], [response(5)], "node 5 is also running"),
       ([4, 5], [response(5, hasLeader: true)], "has a leader"),
-      ([4, 5], [response(5, of: later)], "epoch 4 already"), ([5], [], "not among the survivors"),
-      ([3, 4, 5], [], "are a quorum"), ([4, 9], [], "node 9 is not a member"),
+      ([4, 5], [response(5, of: later)], "node 5 is already in"),
+      ([5], [], "not in the list of survivors"),
+      ([3, 4, 5], [], "form a quorum"), ([4, 9], [], "node 9 is not a member"),
     ]
     for (survivors, responses, problem) in cases {
       let error = #expect(throws: CommandFailure.self) { try examine(survivors, responses) }

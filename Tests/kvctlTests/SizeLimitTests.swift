@@ -60,7 +60,7 @@ struct SizeLimitTests {
     let failure = await #expect(throws: CommandFailure.self) {
       try await restore([item([], [1]), item(long, [1]), item([2], [2])], client)
     }
-    #expect(failure?.message.contains("put back 1 key and deleted 0, but skipped 2 keys") == true)
+    #expect(failure?.message.contains("restored 1 key and deleted 0, but skipped 2 keys") == true)
     #expect(try await client.get([2] as Bytes)?.value == [2])
     withExtendedLifetime(store) {}
   }

@@ -99,7 +99,7 @@ class Drills:
         rejected(self.n1, f"{setup} 10.0.0.11", "not an address of this machine")
         rejected(self.n1, f"{setup} n1", "127.0.1.1")
         rejected(self.n1, f"{setup} 10.0.0.1 --vip 10.0.1.100", "subnets")
-        rejected(self.n1, f"{setup} 10.0.0.1 --data /home/quoin", "cannot see /home")
+        rejected(self.n1, f"{setup} 10.0.0.1 --data /home/quoin", "cannot access /home")
         rejected(self.n1, f"setpriv --reuid nobody {setup} 10.0.0.1", "as root")
         self.n1.must(f"echo 'profile: lna' >{_CONFIGURATION}")
         rejected(self.n1, f"{setup} 10.0.0.1", "lna", "undone")
@@ -122,7 +122,7 @@ class Drills:
 
     def machines_come_and_go(self) -> None:
         self.replace(self.n1)
-        expect(self.book.run("Replace a machine"), "node 1 is a voter")
+        expect(self.book.run("Replace a machine"), "node 1 is now a voter")
         self.every_node_holds_the_vip()
         self.replace(self.n4)
         self.book.run("Add or remove a machine")
@@ -138,7 +138,7 @@ class Drills:
         self.n3.must(self.n1.must("kvctl member token --node 3"))
         self.replace(self.n3)
         join = self.n1.must("kvctl member token --timeout 20s")
-        expect(self.n3.must(join), "node 3 is a voter")
+        expect(self.n3.must(join), "node 3 is now a voter")
         self.settled()
 
     def credentials(self) -> None:
@@ -166,7 +166,7 @@ class Drills:
         time.sleep(1)
         for number, _ in enumerate(self.book.steps("Rotate the CA")):
             if number == 0:
-                rejected(self.n2, "kvctl ca rotate", "begun on another member")
+                rejected(self.n2, "kvctl ca rotate", "started on another member")
             self.laptop.must("cp /mnt/offsite/authority.pem ca.new && mv ca.new ca.pem")
             time.sleep(1)
         self.laptop.must("touch stop")

@@ -88,17 +88,17 @@ class SiteDrill:
         for machine in self._first:
             machine.cut_power()
         self._link.is_up = True
-        rejected(s4, "kvctl site promote 4,5,6 --yes", "node 5 does not report")
+        rejected(s4, "kvctl site promote 4,5,6 --yes", "node 5 did not report")
         for machine in (s5, s6):
             machine.must("systemctl start quoin-kvnode")
-        rejected(s4, "kvctl site promote 4,5 --yes", "node 6 is running too")
+        rejected(s4, "kvctl site promote 4,5 --yes", "node 6 is also running")
         rejected(s5, "kvctl site promote 4,5,6 --yes", "node 4 has the latest log", "10.0.1.4")
         rejected(s4, "kvctl site promote 4,5,6", "--yes")
 
     def _promote(self) -> None:
         s4, _, s6 = self._second
         steps = self._book.steps("Promote after a disaster", confirmation="2")
-        expect(next(steps), "last write", "only voter of epoch 2")
+        expect(next(steps), "last write", "only voter in recovery epoch 2")
         rejected(s6, "kvctl site promote 4,5,6 --yes", "epoch 2")
         print("==> An independent promotion to the same epoch is rejected", flush=True)
         s6.must("systemctl stop quoin-kvnode")
@@ -110,7 +110,7 @@ class SiteDrill:
         if names[0] != names[1]:
             raise Failed(f"the epochs were to be equal: {names}")
         add = "kvctl member add 6 --peer 10.0.1.6:7380 --client 10.0.1.6:7379"
-        rejected(s4, add, "holds data of epoch 2 (ID")
+        rejected(s4, add, "epoch 2 (ID")
         s6.must("rm /var/backups/quoin/*")
         for _ in steps:
             pass

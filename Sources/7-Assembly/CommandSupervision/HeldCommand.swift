@@ -34,15 +34,15 @@ package struct HeldCommand {
         command.state.isAbandoned
         ? "its supervisor was killed" : "they belong to another user or are blocked in the kernel"
       throw CommandFailure(
-        "cannot kill all processes of \(words[0]): \(cause); the lock is left to expire, so find "
-          + "and kill them now")
+        "cannot kill all processes of \(words[0]): \(cause); kill them manually now, before "
+          + "the lock expires")
     }
     let wasLost = await lock.wasLost()
     let cause = renewalFailure
     try? await lock.release()
     guard !wasLost, !wasCutShort else {
       let event = wasLost ? "was lost" : "could not be renewed in time"
-      let effect = wasCutShort ? ", and \(words[0]) was ended" : " while \(words[0]) ran"
+      let effect = wasCutShort ? ", and \(words[0]) was terminated" : " while \(words[0]) ran"
       throw CommandFailure("the lock \(event)\(effect)\(cause)", status: .negative)
     }
     return status.shellCode
@@ -125,7 +125,7 @@ package struct HeldCommand {
   private func endRemains(of command: RunningCommand) {
     if !command.isStopping {
       monitor.warn(
-        "\(words[0]) has exited; ending the processes that it left running (see --kill-after)")
+        "\(words[0]) has exited; terminating the processes that it left running (see --kill-after)")
     }
     command.terminate()
   }

@@ -39,7 +39,7 @@ struct UserCommand {
     of bytes: Bytes
   ) throws(CommandFailure) -> UnsafeMutablePointer<FILE> {
     guard let file = tmpfile() else {
-      throw CommandFailure("cannot make a temporary file: \(Errno(rawValue: errno))")
+      throw CommandFailure("cannot create a temporary file: \(Errno(rawValue: errno))")
     }
     let written = bytes.withUnsafeBytes { fwrite($0.baseAddress, 1, $0.count, file) }
     guard written == bytes.count, fflush(file) == 0, lseek(fileno(file), 0, SEEK_SET) == 0 else {

@@ -73,8 +73,8 @@ package struct WatchHandler: Sendable {
     guard StopSignals.pending == nil, let code = command.state.exitStatus?.shellCode, code != 0
     else { return }
     monitor.warn(
-      "\(words[0]) ended with status \(code) for \(EscapedText.string(event.key)) at revision "
-        + "\(revision.number); continuing")
+      "\(words[0]) exited with status \(code) for key \(EscapedText.string(event.key)) at "
+        + "revision \(revision.number); continuing")
   }
 
   private func stop(_ commands: [RunningCommand]) async {
@@ -93,6 +93,6 @@ package struct WatchHandler: Sendable {
       }
     }
     guard commands.contains(where: { !$0.state.isGone }) else { return }
-    monitor.warn("cannot kill all processes of \(words[0]); find and kill them")
+    monitor.warn("cannot kill all processes of \(words[0]); kill them manually")
   }
 }

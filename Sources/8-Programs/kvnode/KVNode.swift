@@ -67,7 +67,7 @@ enum KVNode {
     let arguments = words.map { strdup($0) } + [nil]
     if let beside = Executable.neighbour("kvctl") { execv(beside, arguments) }
     execvp("kvctl", arguments)
-    end(1, "kvnode: joining needs kvctl, which is neither beside kvnode nor in PATH")
+    end(1, "kvnode: join requires kvctl, which was not found in kvnode's directory or in PATH")
   }
 
   private static func run(_ configuration: NodeConfiguration) async throws {

@@ -65,7 +65,7 @@ struct Flags: Equatable {
       case "--networks": networks = try Self.networks(try Self.value(of: word, in: &rest))
       case _ where wantsClean && IPAddress(word) != nil:
         IPAddress(word).map { addresses.append($0) }
-      case _: throw SystemFault(sentence: "\(word) is not an option of vipguard; see --help")
+      case _: throw SystemFault(sentence: "unknown option \(word); see --help")
       }
     }
     if wantsClean {
@@ -75,7 +75,7 @@ struct Flags: Equatable {
       task = .clean(addresses)
       return
     }
-    guard let socket else { throw SystemFault(sentence: "--socket PATH is missing; see --help") }
+    guard let socket else { throw SystemFault(sentence: "--socket PATH is required; see --help") }
     task = .serve(socket: socket, user: user ?? 0, networks: networks)
   }
 

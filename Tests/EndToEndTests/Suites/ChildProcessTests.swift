@@ -64,7 +64,7 @@ extension EndToEnd {
         #expect(finished.code == 0 && finished.output == "all\n" && finished.errors.isEmpty)
         let ended = try await cluster.kvctl(
           lock + ["--kill-after", "100ms", "--", "sh", "-c", "sleep 60 &"])
-        #expect(ended.errors.contains("ending the processes that it left running"))
+        #expect(ended.errors.contains("terminating the processes that it left running"))
       }
     }
 

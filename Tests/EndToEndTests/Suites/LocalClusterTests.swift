@@ -41,7 +41,7 @@ extension EndToEnd {
         #expect(again.code == 0 && again.output == "nothing was running\n", "\(again.errors)")
         #expect(holders(cluster) == [nil, nil, nil])
         let alone = try await cluster.kvctl(["cluster", "up", "--node", "2"] + data)
-        #expect(alone.code == 0 && alone.output.contains("finds no leader"), "\(alone.errors)")
+        #expect(alone.code == 0 && alone.output.contains("has no leader"), "\(alone.errors)")
         #expect(try await cluster.kvctl(up + data).code == 0)
         #expect(try await cluster.client.get("kept") != nil)
         #expect(try await cluster.kvctl(["cluster", "down"] + data).code == 0)

@@ -67,7 +67,7 @@ extension EndToEnd {
         // The address first, then the machine.
         let early = try await cluster.ctl(
           "member", "address", "3", "--peer", peer, "--client", client)
-        #expect(early.code == 0 && early.output.contains("does not answer yet"), "\(early)")
+        #expect(early.code == 0 && early.output.contains("is not reachable yet"), "\(early)")
         try cluster.start(3, flags)
         _ = try await eventually("node 3 is found") { () -> Bool? in
           let nodes = try? await cluster.client.status().nodes

@@ -18,7 +18,7 @@ extension EndToEnd {
             try await cluster.startEmpty(id)
             let added = try await cluster.add(id)
             #expect(added.code == 0, "\(added.errors)")
-            #expect(added.output == "node \(id) is a voter now\n")
+            #expect(added.output == "node \(id) is now a voter\n")
           }
           try await writers.progress(by: 50)
         }
@@ -58,17 +58,17 @@ extension EndToEnd {
       try await Cluster.use { cluster in
         try await cluster.startEmpty(4)
         let added = try await cluster.add(4, "--learner")
-        #expect(added.output == "node 4 is a learner now\n", "\(added.errors)")
+        #expect(added.output == "node 4 is now a learner\n", "\(added.errors)")
         try await cluster.client.put("k", "v")
         try await cluster.converges([1, 2, 3, 4])
         let screen = try await cluster.ctl("status")
         #expect(screen.output.contains("3 of 3 voters reachable, 2 needed, n4 learner"))
         let promoted = try await cluster.ctl("member", "promote", "4")
-        #expect(promoted.output == "node 4 is a voter now\n", "\(promoted.errors)")
+        #expect(promoted.output == "node 4 is now a voter\n", "\(promoted.errors)")
         let again = try await cluster.ctl("member", "promote", "4")
         #expect(again.code == 1 && again.errors.contains("is a voter already"))
         let demoted = try await cluster.ctl("member", "demote", "4")
-        #expect(demoted.output == "node 4 is a learner now\n", "\(demoted.errors)")
+        #expect(demoted.output == "node 4 is now a learner\n", "\(demoted.errors)")
         for id in 1...4 {
           try await cluster.sees(id, [1: .voter, 2: .voter, 3: .voter, 4: .learner])
         }
@@ -108,7 +108,7 @@ extension EndToEnd {
         let replaced = try await cluster.ctl(
           "member", "replace", "2", "4", "--peer", cluster.peer(4).description, "--client",
           cluster.endpoint(4).description)
-        #expect(replaced.output == "node 4 is a voter now\n", "\(replaced.errors)")
+        #expect(replaced.output == "node 4 is now a voter\n", "\(replaced.errors)")
         for id in [1, 3, 4] { try await cluster.sees(id, [1: .voter, 3: .voter, 4: .voter]) }
         _ = try await eventually("node 2 says that it was removed") {
           cluster.log(of: 2).contains("was removed") ? true : nil

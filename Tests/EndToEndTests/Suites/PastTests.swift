@@ -20,7 +20,7 @@ extension EndToEnd {
         let refused = try await cluster.ctl("revert", "", "--revision", "\(before.number)")
         #expect(refused.code == 2 && refused.errors.contains("--all"))
         let done = try await cluster.ctl("revert", "", "--all", "--revision", "\(before.number)")
-        #expect(done.output.hasPrefix("put back 2 keys and deleted 1"), "\(done.errors)")
+        #expect(done.output.hasPrefix("restored 2 keys and deleted 1"), "\(done.errors)")
         #expect(try await cluster.ctl("ls", "--values").output == "a\t1\nb\t2\nsame\t0\n")
         let history = try await cluster.ctl("history", "c").output
         #expect(history.contains("(deleted)") && history.contains("4"))
@@ -36,7 +36,7 @@ extension EndToEnd {
         try await old.release()
         let new = try await cluster.client.lock("shop/l")
         let done = try await cluster.ctl("revert", "shop/", "--revision", "\(old.token.number)")
-        #expect(done.output.contains("2 keys with a lease"))
+        #expect(done.output.contains("2 keys attached to a lease"))
         let then = try await cluster.client.put("owner", "nobody").revision
         try await cluster.client.put("owner", "me", lease: new.lease.id)
         _ = try await cluster.ctl("revert", "owner", "--revision", "\(then.number)")
@@ -89,9 +89,9 @@ extension EndToEnd {
         try await Cluster.use(nodes: 1) { cluster in
           let words =
             ["import", "--from-etcd", source.endpoint(1).description] + cluster.connection
-          #expect(try await cluster.kvctl(words).errors.contains("give --etcd-user"))
+          #expect(try await cluster.kvctl(words).errors.contains("specify --etcd-user"))
           let wrong = try await cluster.kvctl(words + ["--etcd-user", "root:other"])
-          #expect(wrong.code != 0 && wrong.errors.contains("password is wrong"))
+          #expect(wrong.code != 0 && wrong.errors.contains("invalid user name or password"))
           let copied = try await cluster.kvctl(words + ["--etcd-user", "root:s3cret"])
           #expect(copied.output.hasPrefix("copied 1 key"), "\(copied.errors)")
         }
@@ -110,7 +110,7 @@ extension EndToEnd {
           try await cluster.client.delete(.all, all: true)
           try await cluster.client.put("here", "v", lease: lease)
           let refused = try await cluster.kvctl(words)
-          #expect(refused.code == 1 && refused.errors.contains("is not the same lease"))
+          #expect(refused.code == 1 && refused.errors.contains("as a different lease"))
           #expect(try await cluster.client.get("there") == nil)
         }
       }

@@ -21,7 +21,7 @@ extension EndToEnd {
 
         let plan = try await cluster.kvctl(["recover", "plan", cluster.directory(3)])
         #expect(plan.code == 0, "\(plan.errors)")
-        #expect(plan.output.contains("nodes 1, 2 were a majority"), "\(plan.output)")
+        #expect(plan.output.contains("nodes 1, 2 could form a quorum"), "\(plan.output)")
         let document = try await cluster.kvctl(
           ["recover", "plan", cluster.directory(3), "-o", "json"])
         let planned = Document(document.output)
@@ -48,7 +48,8 @@ extension EndToEnd {
         // A disk of the old epoch that turns up again: no part in a plan, none in the cluster.
         #expect(try await cluster.stop(3) == .exit(0))
         let mixed = try await cluster.kvctl(["recover", "plan", lost, cluster.directory(3)])
-        #expect(mixed.code == 1 && mixed.errors.contains("earlier epoch"), "\(mixed.errors)")
+        #expect(
+          mixed.code == 1 && mixed.errors.contains("earlier recovery epoch"), "\(mixed.errors)")
         #expect(rename(lost, cluster.directory(2)) == 0)
         for id in [2, 3] { try cluster.start(id) }
         try await cluster.serves()

@@ -37,7 +37,7 @@ extension EndToEnd {
         // With ports of its own, but the address of the first.
         let address = try await up(
           cluster, other, layout + ["--client-base", "7481", "--peer-base", "7491"])
-        #expect(address.code == 1 && address.errors.contains("\(cluster.vip) is taken"))
+        #expect(address.code == 1 && address.errors.contains("\(cluster.vip) is already in use"))
         #expect(try await down(cluster, cluster.data).output == "stopped 3 nodes\n")
       }
     }
@@ -64,7 +64,7 @@ extension EndToEnd {
         }
         let one = try await cluster.kvctl(
           ["cluster", "up", "--node", "2", "--data", cluster.data])
-        #expect(one.code == 1 && one.errors.contains("is taken"), "\(one.errors)")
+        #expect(one.code == 1 && one.errors.contains("is already in use"), "\(one.errors)")
         #expect(try await down(cluster, cluster.data).output == "nothing was running\n")
         #expect(try await down(cluster, second).output == "stopped 2 nodes\n")
         #expect(try await up(cluster, cluster.data).code == 0)

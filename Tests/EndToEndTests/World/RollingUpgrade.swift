@@ -75,7 +75,9 @@ struct RollingUpgrade {
     #expect(try await cluster.client.status().level == level)
 
     let upgraded = try await cluster.ctl("cluster", "upgrade")
-    #expect(upgraded.output == "the cluster is on \(Level.newest)\n", "\(upgraded.errors)")
+    #expect(
+      upgraded.output == "the cluster is at feature level \(Level.newest.number)\n",
+      "\(upgraded.errors)")
     try await cluster.converges()
     try await restart(1, as: nil) {
       // It stops if it can tell from its own data. Otherwise its peers reject it, and it says so.

@@ -30,7 +30,8 @@ package struct CARotation {
   /// The CA that this machine's node signs with.
   package func current() throws -> Authority {
     guard let authority = try folder.authority() else {
-      throw CommandFailure("\(folder.path) does not have the CA's key: use another member")
+      throw CommandFailure(
+        "CA private key not found in \(folder.path); run this command on another member")
     }
     return authority
   }
@@ -42,13 +43,16 @@ package struct CARotation {
   package func begin(abandoning: Bool) async throws -> TrustedAuthority {
     let pending = try folder.rotation()
     guard pending?.isCompromised != true else {
-      throw CommandFailure("a compromised CA is being replaced: run kvctl ca rotate --finish")
+      throw CommandFailure(
+        "replacement of a compromised CA is in progress; to complete it, run kvctl ca rotate "
+          + "--finish")
     }
     let own = try [current(), pending?.next].compactMap { $0.map(TrustedAuthority.init) }
     guard try abandoning || folder.trustedAuthorities().allSatisfy(own.contains) else {
       throw CommandFailure(
-        "a rotation was begun on another member, the one whose kvctl ca show says so: run --finish "
-          + "there, or repeat with --yes to abandon it; nothing was changed")
+        "a CA rotation was started on another member (kvctl ca show reports it on that "
+          + "member); run kvctl ca rotate --finish there, or repeat with --yes to abandon it; "
+          + "nothing was changed")
     }
     let next = try pending?.next ?? .made()
     try folder.record(.init(next: next, isCompromised: false))
@@ -61,8 +65,8 @@ package struct CARotation {
     guard try folder.trustedAuthorities().contains(TrustedAuthority(next)) else {
       try folder.record(nil)
       throw CommandFailure(
-        "the rotation that was begun here was interrupted or abandoned, so clients do not have its "
-          + "CA: begin again with kvctl ca rotate; nothing was changed")
+        "the CA rotation started on this machine was interrupted or abandoned, so clients do "
+          + "not have the new CA; start again with kvctl ca rotate; nothing was changed")
     }
     // This node goes last: until all have switched, it can sign with a CA that all trust.
     let members = try await members().sorted { $0.id.number != own.id && $1.id.number == own.id }
@@ -98,8 +102,8 @@ package struct CARotation {
       } catch {
         let cause = error.code == .notFound ? "it runs an older version" : error.message
         throw CommandFailure(
-          "cannot update the CA of node \(member.id.number): \(cause). Every member must take "
-            + "part: start, upgrade or remove it, and repeat the command",
+          "cannot update the CA of node \(member.id.number): \(cause). All members must be "
+            + "updated; start, upgrade or remove that node, and repeat the command",
           status: CommandFailure.Status(error))
       }
     }

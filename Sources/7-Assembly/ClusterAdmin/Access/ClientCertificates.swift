@@ -25,7 +25,8 @@ package final class ClientCertificates: Sendable {
     if let half = certificate ?? key, certificate == nil || key == nil {
       let missing = key == nil ? "--key or QUOIN_KEY" : "--cert or QUOIN_CERT"
       throw CommandFailure(
-        "a client certificate and its key belong together, but only \(half) is given: add "
+        "a client certificate and its private key are both required, but only \(half) was "
+          + "specified; add "
           + missing, status: .usage)
     }
     var first = base

@@ -33,7 +33,8 @@ package struct ClusterContext: Sendable {
       .compactMap { Endpoint($0) }
     guard !endpoints.isEmpty else {
       throw CommandFailure(
-        "there is no context \(name): see kvctl context ls, or kvctl login URL", status: .usage)
+        "context \(name) not found; list contexts with kvctl context ls, or create one with "
+          + "kvctl login URL", status: .usage)
     }
     let trust =
       UserDirectory.read(folder + "/cluster-ca.pem").map(Trust.cluster)
@@ -129,7 +130,8 @@ extension ClusterContext.Trust {
       try confirm(first.fingerprint)
       self = .cluster(try first.text)
     } else {
-      throw CommandFailure("\(endpoint) does not present its CA: name the CA's file with --cacert")
+      throw CommandFailure(
+        "\(endpoint) does not present its CA certificate; specify the CA file with --cacert")
     }
   }
 

@@ -37,9 +37,9 @@ package struct Admission {
       return try await Dialing.client(endpoint, within: timeout).node()
     } catch {
       throw CommandFailure(
-        "no node answers at \(endpoint): start kvnode there first, on an empty directory, with "
-          + "node.id \(node.number); if it runs, its log says where it listens "
-          + "(\(error.message))", status: .unavailable)
+        "no node responds at \(endpoint); start kvnode there first, with an empty data "
+          + "directory and node.id \(node.number); if it is running, check its log for the "
+          + "listen address (\(error.message))", status: .unavailable)
     }
   }
 
@@ -53,8 +53,8 @@ package struct Admission {
     }
     guard let own = found.cluster, own != cluster else { return nil }
     return own.number == cluster.number
-      ? "node \(wanted.number) holds data of \(own.epochText), and this cluster is in "
-        + "\(cluster.epochText): stop it, delete its data, start it again"
-      : "node \(wanted.number) holds data of another cluster (\(own)): nothing was changed"
+      ? "node \(wanted.number) has data from \(own.epochText), but this cluster is in "
+        + "\(cluster.epochText); stop the node, delete its data and restart it"
+      : "node \(wanted.number) has data from another cluster (\(own)); nothing was changed"
   }
 }

@@ -26,7 +26,8 @@ package struct Enrollment {
   /// Verifies the certificate of the node that issued the token, and only then sends it the secret.
   static func redeem(_ token: JoinToken) async throws -> Enrollment {
     guard var issuer = Endpoint(token.place) else {
-      throw CommandFailure("the join token is incomplete: paste the whole line", status: .usage)
+      throw CommandFailure(
+        "the join token is incomplete; copy and paste the entire token", status: .usage)
     }
     issuer.isSecure = true
     let shown: [[UInt8]]
@@ -41,8 +42,9 @@ package struct Enrollment {
     }
     guard let authority = token.authority(among: shown) else {
       throw CommandFailure(
-        "the server at \(issuer) does not have the CA that the token names: the token is for "
-          + "another cluster or an earlier CA, or the connection is intercepted; it was not sent")
+        "the server at \(issuer) does not have the CA specified in the token: the token is "
+          + "for another cluster or an earlier CA, or the connection is being intercepted; the "
+          + "token was not sent")
     }
     var configuration = ClientConfiguration(endpoints: [issuer], deadline: timeout)
     configuration.encryption = ClientEncryption(clusterCA: authority)
@@ -84,8 +86,8 @@ extension Enrollment {
     let own = if let host { host } else { try await OwnAddress.toward(issuer) }
     guard try LocalNode.all(in: directory).isEmpty else {
       throw CommandFailure(
-        "\(directory) holds a node of another cluster: name another directory with --data; the "
-          + "token was not used")
+        "\(directory) contains a node of another cluster; specify a different directory with "
+          + "--data; the token was not used")
     }
     let given = try await redeem(token)
     let path = "\(directory)/n\(given.node)"

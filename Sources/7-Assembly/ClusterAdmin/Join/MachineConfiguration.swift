@@ -42,8 +42,8 @@ struct MachineConfiguration {
     guard let file = base.merging(values) else {
       let key = values.first { base.merging([$0]) == nil } ?? values[0]
       throw CommandFailure(
-        "cannot set \(key.key.rawValue) to \(key.value) in \(path): edit it yourself; nothing was "
-          + "changed", status: .usage)
+        "cannot set \(key.key.rawValue) to \(key.value) in \(path); edit the file manually; "
+          + "nothing was changed", status: .usage)
     }
     return file
   }
@@ -76,8 +76,8 @@ struct MachineConfiguration {
     }
     guard let interface = HostInterface.reaching(first) else {
       throw CommandFailure(
-        "the VIP \(first) is in none of this machine's subnets: correct it, or pass --vip none; "
-          + "nothing was changed", status: .usage)
+        "the VIP \(first) is not in any of this machine's subnets; correct it, or pass --vip "
+          + "none; nothing was changed", status: .usage)
     }
     let list = addresses.compactMap { $0?.description }.joined(separator: ",")
     return [(.vipMode, "interface"), (.vipAddress, list), (.vipInterface, interface)]
@@ -120,8 +120,9 @@ struct MachineConfiguration {
     guard !skipped.contains("vip"), let address else { return values }
     guard mode != "command" else {
       throw CommandFailure(
-        "the cluster moves its VIP with a program, which each host chooses: write the vip section "
-          + "to \(path), or pass --vip none, and repeat the command", status: .usage)
+        "the cluster moves its VIP with a hook program, which must be configured on each "
+          + "host; add the vip section to \(path), or pass --vip none, and repeat the command",
+        status: .usage)
     }
     guard mode == "interface" else { return values }
     values.removeAll { [.vipMode, .vipAddress].contains($0.key) }

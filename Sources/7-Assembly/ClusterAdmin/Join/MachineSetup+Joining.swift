@@ -23,13 +23,14 @@ extension MachineSetup {
   /// step fails.
   package func join(with token: JoinToken, as aim: MemberAim) async throws -> Joined {
     guard let issuer = Endpoint(token.place) else {
-      throw CommandFailure("the join token is incomplete: paste the whole line", status: .usage)
+      throw CommandFailure(
+        "the join token is incomplete; copy and paste the entire token", status: .usage)
     }
     if let existing {
       guard try existing.folder.authority()?.fingerprint == token.fingerprint else {
         throw CommandFailure(
-          "\(existing.data) has the data of a cluster with another CA: add --reset to move it "
-            + "aside; the token was not used")
+          "\(existing.data) contains data from a cluster with a different CA; add --reset to "
+            + "move it aside; the token was not used")
       }
       try Dialing.encrypt(asNodeWillIn: existing.data)
       return try await join(existing.id, through: Dialing.client(issuer, within: timeout), as: aim)
@@ -53,7 +54,7 @@ extension MachineSetup {
     do throws(ClientError) { membership = try await cluster.members() } catch {
       guard error.message.contains("speaks TLS") else { throw error }
       throw CommandFailure(
-        "this cluster has TLS, so --join needs a token: run kvctl member token on a member",
+        "this cluster uses TLS, so --join requires a token; run kvctl member token on a member",
         status: .usage)
     }
     let next = (membership.members.map(\.id.number).max() ?? 0) + 1
@@ -73,8 +74,9 @@ extension MachineSetup {
       let (own, target) = (existing.cluster, status.cluster)
       guard own.number != target.number || own.epoch <= target.epoch else {
         throw CommandFailure(
-          "this node is in epoch \(own.epoch), which has replaced epoch \(target.epoch) at "
-            + "\(member): reset that machine instead; nothing was changed")
+          "this node is in recovery epoch \(own.epoch), which is newer than recovery epoch "
+            + "\(target.epoch) of the node at \(member); use --reset on that machine instead; "
+            + "nothing was changed")
       }
     }
     if !ServiceManager.isPresent { try StoppedNodes.checkIsIdle(existing.data) }
@@ -92,8 +94,8 @@ extension MachineSetup {
     let aside = "\(directory)/\(ClusterCreation.asidePrefix)n\(existing.id)-\(time(nil))"
     guard rename(existing.data, aside) == 0 else {
       throw CommandFailure(
-        "cannot move \(existing.data) aside (\(String(cString: strerror(errno)))): empty it "
-          + "yourself, and repeat the command")
+        "cannot move \(existing.data) aside (\(String(cString: strerror(errno)))); empty the "
+          + "directory manually, and repeat the command")
     }
     _ = rename(RootPassword(in: directory).file, RootPassword(in: aside).file)
     monitor.warn("the old data is in \(aside); delete it when you no longer need it")
@@ -126,10 +128,11 @@ extension MachineSetup {
       let owner =
         existing.cluster == status.cluster
         ? "a member that was removed"
-        : existing.cluster.number == status.cluster.number ? "another epoch" : "another cluster"
+        : existing.cluster.number == status.cluster.number
+          ? "another recovery epoch" : "another cluster"
       throw CommandFailure(
-        "\(existing.data) has the data of \(owner): add --reset to move it aside; nothing was "
-          + "changed")
+        "\(existing.data) contains data from \(owner); add --reset to move it aside; nothing "
+          + "was changed")
     }
     let hasMoved = member.map { $0.peerAddress != "\(peer)" || $0.clientAddress != "\(client)" }
     if let member, hasMoved == true, status.nodes.contains(where: { $0.id == node && $0.reachable })

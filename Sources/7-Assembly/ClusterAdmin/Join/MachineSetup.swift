@@ -96,7 +96,9 @@ package struct MachineSetup {
     guard ServiceManager.isPresent else { return path }
     let hidden = ["/home", "/root", "/tmp", "/var/tmp"].first { (path + "/").hasPrefix($0 + "/") }
     guard hidden == nil, !path.contains(where: { $0.isWhitespace || "%\"'\\".contains($0) }) else {
-      let problem = hidden.map { "the service cannot see \($0)" } ?? "it has special characters"
+      let problem =
+        hidden.map { "the systemd service cannot access \($0)" }
+        ?? "the path contains special characters"
       throw CommandFailure(
         "\(flag) \(path) cannot be used, because \(problem); nothing was changed", status: .usage)
     }
@@ -164,10 +166,13 @@ package struct MachineSetup {
     for path in directories { try Self.prepare(path) }
     try configuration.write(revised)
     let isChanged = revised.text != configuration.original?.text
-    if existing != nil, isChanged { monitor.warn("\(configuration.path) has changed: restarting") }
+    if existing != nil, isChanged {
+      monitor.warn("\(configuration.path) has changed; restarting the node")
+    }
     guard ServiceManager.isPresent else {
       return monitor.warn(
-        "systemd is not running: start the node with  kvnode --config \(configuration.path)")
+        "systemd is not running: start the node manually with: kvnode --config "
+          + "\(configuration.path)")
     }
     do throws(CommandFailure) {
       try await ServiceManager.allow(directories)
@@ -213,8 +218,8 @@ package struct MachineSetup {
       if let node = try? await client.node() { return node }
       guard ContinuousClock.now < end else {
         throw CommandFailure(
-          "the node does not answer at \(endpoint): see journalctl -u \(ServiceManager.unit), and "
-            + "repeat the command", status: .unavailable)
+          "the node does not respond at \(endpoint); check journalctl -u "
+            + "\(ServiceManager.unit), and repeat the command", status: .unavailable)
       }
       try? await Task.sleep(for: .milliseconds(100))
     }

@@ -61,8 +61,8 @@ package struct MemberArrival {
   /// Describes the result.
   package static func sentence(_ node: NodeID, reached goal: Standing) -> String {
     switch goal {
-    case .voter: "node \(node.number) is a voter now"
-    case .learner: "node \(node.number) is a learner now"
+    case .voter: "node \(node.number) is now a voter"
+    case .learner: "node \(node.number) is now a learner"
     case .stranger: "node \(node.number) is no longer a member; stop its process"
     case .joining, .leaving: "node \(node.number) is \(goal.rawValue)"
     }
@@ -80,7 +80,7 @@ package struct MemberArrival {
   private static func departure(of node: NodeID) -> CommandFailure {
     CommandFailure(
       "node \(node.number) was removed: the leader could not reach it, or it did not keep up "
-        + "with the writes; check that it runs and that no firewall blocks its peer port, "
+        + "with the writes; check that it is running and that no firewall blocks its peer port, "
         + "then add it again")
   }
 }

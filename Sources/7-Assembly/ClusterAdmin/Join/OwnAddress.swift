@@ -27,9 +27,9 @@ package enum OwnAddress {
     guard let place = try? SocketAddress.makeAddressResolvingHost(host, port: 0),
       let address = place.ipAddress.flatMap({ IPAddress($0) })
     else { throw failure("is neither an IP address nor a resolvable name") }
-    let advice = "name an address that `ip address` shows"
+    let advice = "specify an address listed by `ip address`"
     guard !address.isUnspecified, !address.isMulticast else {
-      throw failure("is not the address of one machine: \(advice)")
+      throw failure("is a wildcard or multicast address: \(advice)")
     }
     guard !address.isLoopback || IPAddress(host) != nil || host == "localhost" else {
       throw failure(

@@ -19,7 +19,7 @@ struct ServiceHosting {
   /// Throws unless every unit is installed.
   func check() async throws(CommandFailure) {
     guard ServiceManager.isPresent || units.isEmpty && !enablesForwarding else {
-      throw CommandFailure("--unit and --balancer need systemd", status: .usage)
+      throw CommandFailure("--unit and --balancer require systemd", status: .usage)
     }
     for unit in units where try await !ServiceManager.isInstalled(unit) {
       throw CommandFailure("--unit \(unit) is not installed; nothing was changed", status: .usage)

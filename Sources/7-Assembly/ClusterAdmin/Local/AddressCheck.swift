@@ -44,7 +44,7 @@ package enum AddressCheck {
       guard let owner = await PortOwner.obstacle(at: Endpoint(address)) else {
         continue
       }
-      throw CommandFailure("\(address) is taken by \(owner): \(advice)")
+      throw CommandFailure("\(address) is already in use by \(owner): \(advice)")
     }
   }
 }

@@ -32,8 +32,8 @@ package struct ClusterShutdown {
     for process in slow { try process.signal(SIGKILL) }
     if let process = await Self.wait(for: slow, atMost: .seconds(5)).first {
       throw CommandFailure(
-        "process \(process.pid) still uses \(process.directory) even after SIGKILL: it hangs in "
-          + "the kernel; check the disk")
+        "process \(process.pid) still uses \(process.directory) after SIGKILL: it is blocked "
+          + "in the kernel; check the disk")
     }
     guard problems.isEmpty else {
       throw CommandFailure(

@@ -61,7 +61,7 @@ package struct ClusterStart {
   /// Waits until the cluster has a leader and serves a linearizable read at its first endpoint.
   package func waitUntilServing() async throws(CommandFailure) {
     let entry = cluster.endpoints[0]
-    try await wait(for: "the cluster to serve at \(entry)", at: entry) { client in
+    try await wait(for: "the cluster to accept requests at \(entry)", at: entry) { client in
       guard let status = try? await client.status(), status.leader != nil else { return false }
       let count = RangeQuery(range: .all, content: .countOnly)
       return (try? await client.page(count)) != nil
@@ -71,7 +71,8 @@ package struct ClusterStart {
   /// Waits until `node`, which has an empty disk, responds.
   package func waitUntilWaiting(_ node: LocalCluster.Node) async throws(CommandFailure) {
     let endpoint = Endpoint(node.file.client)
-    try await wait(for: "node \(node.file.id) to answer at \(endpoint)", at: endpoint) { _ in true }
+    try await wait(for: "node \(node.file.id) to respond at \(endpoint)", at: endpoint) { _ in true
+    }
   }
 
   /// Waits until `node` follows or leads, or has found no leader for a while.
@@ -103,7 +104,7 @@ package struct ClusterStart {
       for (node, process) in children {
         guard let ending = process.exitStatus() else { continue }
         throw CommandFailure(
-          "node \(node.file.id) ended with \(ending): \(lastLine(of: node.log)) (\(node.log))")
+          "node \(node.file.id) exited with \(ending): \(lastLine(of: node.log)) (\(node.log))")
       }
       if let answer = try? await client.node() {
         let isOurs = try isOurs(answer)

@@ -59,13 +59,14 @@ package struct LocalNode {
     let nodes = try all(in: directory)
     guard !nodes.isEmpty else {
       throw CommandFailure(
-        "\(directory) holds no node: name the directory of this machine's node with --data",
+        "no node data in \(directory); specify the data directory with --data",
         status: .usage)
     }
     guard let found = nodes.first(where: { $0.folder.isMade }) else {
       throw CommandFailure(
-        "the cluster in \(directory) has no TLS, so it has no CA and needs no token: add nodes "
-          + "with kvctl setup --join ADDRESS or kvctl member add, or run kvctl cluster secure")
+        "the cluster in \(directory) does not use TLS, so it has no CA or join tokens; add "
+          + "nodes with kvctl setup --join ADDRESS or kvctl member add, or enable TLS with kvctl "
+          + "cluster secure")
     }
     return found
   }

@@ -57,9 +57,9 @@ package final class NodeProcess {
   private static func refusal(_ directory: String, _ holder: LockHolder) -> CommandFailure {
     let advice =
       switch holder {
-      case .owner: "wait until it is done"
-      case .stranger: "that is not a kvnode; stop it yourself"
-      case .unseen: "stop it there"
+      case .owner: "wait for that process to finish"
+      case .stranger: "that process is not a kvnode; stop it manually"
+      case .unseen: "stop it from the container or host where it runs"
       }
     return CommandFailure("\(directory) is in use by \(holder): \(advice)")
   }

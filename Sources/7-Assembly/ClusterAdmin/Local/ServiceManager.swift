@@ -45,7 +45,7 @@ enum ServiceManager {
         "--output=cat",
       ])
       guard let line = log?.output, !line.isEmpty else { throw error }
-      throw CommandFailure("the node does not start: \(line.trimmingPrefix("kvnode: "))")
+      throw CommandFailure("the node failed to start: \(line.trimmingPrefix("kvnode: "))")
     }
   }
 

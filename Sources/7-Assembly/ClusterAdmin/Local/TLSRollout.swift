@@ -30,7 +30,8 @@ package struct TLSRollout {
   /// Throws unless these members have this machine's CA: without it, `finish` would cut them off.
   package func checkAreReady(_ members: [MembershipAnswer.Member]) async throws {
     guard let folder = nodes.first?.folder, folder.isMade else {
-      throw CommandFailure("TLS is not prepared here: run kvctl cluster secure without --finish")
+      throw CommandFailure(
+        "TLS has not been set up on this machine; first run kvctl cluster secure without --finish")
     }
     let trusted = try folder.trustedAuthorities()
     for member in members {
@@ -40,8 +41,9 @@ package struct TLSRollout {
       guard !(shown ?? []).compactMap(TrustedAuthority.init(der:)).contains(where: trusted.contains)
       else { continue }
       throw CommandFailure(
-        "node \(member.id.number) at \(endpoint) is down or does not have this CA, and would be "
-          + "cut off: run the command that kvctl cluster secure prints for it; nothing was changed")
+        "node \(member.id.number) at \(endpoint) is down or does not have this CA, and would "
+          + "be disconnected; on that machine, run the command that kvctl cluster secure prints "
+          + "for it; nothing was changed")
     }
   }
 
@@ -62,7 +64,8 @@ package struct TLSRollout {
       authority = known
     } else if let token {
       guard let token = JoinToken(token) else {
-        throw CommandFailure("the token is invalid: paste the whole line", status: .usage)
+        throw CommandFailure(
+          "the token is invalid; copy and paste the entire token", status: .usage)
       }
       authority = try await Enrollment.redeem(token).authority
     } else {

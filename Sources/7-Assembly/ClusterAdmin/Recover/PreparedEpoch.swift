@@ -34,7 +34,8 @@ package struct PreparedEpoch {
     let waiting = directories.filter { $0.prepared != nil }
     guard waiting.allSatisfy({ $0.prepared == decided }) else {
       throw CommandFailure(
-        "the directories were prepared by different recoveries: give those of one recovery")
+        "the directories were prepared by different recoveries; specify directories from "
+          + "only one recovery")
     }
     let members = decided.membership.members.keys
     let named = directories.filter { members.contains($0.node) }
@@ -42,18 +43,18 @@ package struct PreparedEpoch {
     let missing = members.filter { id in !named.contains { $0.node == id } }
     guard missing.isEmpty || isUnderWay else {
       throw CommandFailure(
-        "an earlier apply was interrupted, for nodes "
-          + "\(members.map { "\($0.number)" }.joined(separator: ", ")): repeat the command with "
-          + "the directories of all of them")
+        "an earlier kvctl recover apply for nodes "
+          + "\(members.map { "\($0.number)" }.joined(separator: ", ")) was interrupted; repeat "
+          + "the command with the directories of all those nodes")
     }
     let isWhole = named.allSatisfy { $0.prepared != nil || $0.cluster == decided.cluster }
     guard isWhole else {
       guard !isUnderWay else {
         let epoch = decided.cluster.epoch
         throw CommandFailure(
-          "some of these directories are already in epoch \(epoch), and others were not prepared "
-            + "for it: give only those that contain epoch-\(epoch).new; wipe the others and add "
-            + "their nodes again once the cluster is running")
+          "some of these directories are already in recovery epoch \(epoch), and others were "
+            + "not prepared for it; specify only those that contain epoch-\(epoch).new; wipe the "
+            + "others and add their nodes again once the cluster is running")
       }
       return .anew
     }
@@ -79,7 +80,8 @@ extension PreparedEpoch.Directory {
     } catch {
       if case .file(.notFound) = error {
         throw CommandFailure(
-          "\(directory) is not a node's data directory: give DIR/nK, and omit empty ones")
+          "\(directory) is not a node's data directory; specify directories such as "
+            + "/var/lib/quoin/n1, and omit empty ones")
       }
       throw CommandFailure("\(directory): \(error)")
     }

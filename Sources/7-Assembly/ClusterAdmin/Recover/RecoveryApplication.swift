@@ -28,12 +28,13 @@ package struct RecoveryApplication {
     let known = plan.copies.map { $0.node.number }
     if let unknown = kept?.first(where: { !known.contains($0) }) {
       throw CommandFailure(
-        "--keep-node \(unknown): no directory of that node was named", status: .usage)
+        "--keep-node \(unknown): no data directory of that node was specified", status: .usage)
     }
     survivors = plan.copies.filter { kept?.contains($0.node.number) ?? true }
     for copy in survivors where plan.membership.members[copy.node] == nil {
       throw CommandFailure(
-        "\(copy.directory): node \(copy.node.number) was not a member of the cluster: omit it")
+        "\(copy.directory): node \(copy.node.number) was not a member of the cluster; omit "
+          + "this directory")
     }
   }
 
@@ -78,8 +79,8 @@ package struct RecoveryApplication {
     } catch {
       if case .alreadyFormatted(let found) = error {
         throw CommandFailure(
-          "\(copy.directory)/\(found.joined(separator: ", ")) holds the data from before an "
-            + "earlier recovery: move it elsewhere first; nothing was changed")
+          "\(copy.directory)/\(found.joined(separator: ", ")) contains data saved by an "
+            + "earlier recovery; move it elsewhere first; nothing was changed")
       }
       throw CommandFailure(
         "cannot prepare \(copy.directory): \(error); no node's data was changed, repeat the command"
@@ -98,7 +99,7 @@ package struct RecoveryApplication {
       rmdir("\(directory)/\(change.prepared)")
     } catch {
       throw CommandFailure(
-        "\(directory): \(error); the recovery is unfinished, repeat the command")
+        "\(directory): \(error); the recovery is incomplete; repeat the command")
     }
   }
 }

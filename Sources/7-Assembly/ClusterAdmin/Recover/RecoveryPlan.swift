@@ -86,7 +86,7 @@ extension RecoveryPlan {
   package init(_ copies: [SurvivingCopy]) throws(CommandFailure) {
     let ranked = try Self.ranked(copies)
     guard let best = ranked.first else {
-      throw CommandFailure("give the surviving data directories", status: .usage)
+      throw CommandFailure("specify the data directories of the surviving nodes", status: .usage)
     }
     let start = Self.start(for: copies[best], in: copies)
     let contents = copies[best].contents
@@ -94,8 +94,9 @@ extension RecoveryPlan {
     guard start != nil || missing == .origin else {
       throw CommandFailure(
         "\(copies[best].directory) has the latest log, but it begins after entry "
-          + "\(missing.index.number) and no intact snapshot here reaches that: restore one of "
-          + "snapshots/ from a copy; without this directory the next best log would be used")
+          + "\(missing.index.number) and no intact snapshot covers the entries up to there; "
+          + "restore a file in snapshots/ from a backup, or omit this directory to use the next "
+          + "most recent log")
     }
     let history = History(from: start?.file.descriptor.position, copies[best], copies)
     guard let kept = history.entries.last?.position ?? start?.file.descriptor.position else {
@@ -117,7 +118,7 @@ extension RecoveryPlan {
     self.proven = proven
     configurations = Self.configurations(start?.file.descriptor.membership, entries, proven)
     guard !configurations.isEmpty else {
-      throw CommandFailure("\(copies[best].directory): the log names no members")
+      throw CommandFailure("\(copies[best].directory): the log contains no cluster membership")
     }
   }
 
@@ -138,24 +139,24 @@ extension RecoveryPlan {
     let (ours, theirs) = (copy.contents.identity.cluster, other.contents.identity.cluster)
     guard ours.number == theirs.number else {
       throw CommandFailure(
-        "\(other.directory) belongs to cluster \(theirs), \(copy.directory) to \(ours): name the "
-          + "directories of one cluster")
+        "\(other.directory) belongs to cluster \(theirs), \(copy.directory) to \(ours); "
+          + "specify directories from only one cluster")
     }
     guard ours.epoch == theirs.epoch else {
       let old = ours.epoch < theirs.epoch ? copy : other
       throw CommandFailure(
-        "\(old.directory) is of an earlier epoch of the cluster, from before a recovery: leave it "
-          + "out; wipe it and add the node again once the cluster is running")
+        "\(old.directory) is from an earlier recovery epoch of the cluster; omit it, then "
+          + "wipe it and add the node again once the cluster is running")
     }
     guard ours == theirs else {
       throw CommandFailure(
-        "\(other.directory) and \(copy.directory) come from two independent recoveries: name the "
-          + "directories of one")
+        "\(other.directory) and \(copy.directory) come from two independent recoveries; "
+          + "specify directories from only one recovery")
     }
     guard copy.node != other.node else {
       throw CommandFailure(
-        "\(other.directory) and \(copy.directory) both belong to node \(copy.node.number): name "
-          + "one")
+        "\(other.directory) and \(copy.directory) both belong to node \(copy.node.number); "
+          + "specify only one of them")
     }
   }
 

@@ -33,8 +33,8 @@ package enum StoppedNodes {
     }
     if let change {
       throw CommandFailure(
-        "\(directory)/\(change.prepared) is left from an interrupted recover apply: repeat that "
-          + "command")
+        "\(directory)/\(change.prepared) was left by an interrupted kvctl recover apply; "
+          + "repeat that command")
     }
   }
 
@@ -70,7 +70,7 @@ package enum StoppedNodes {
     guard let member = list.members.first(where: { $0.id == id }) else {
       throw CommandFailure(
         """
-        \(directory) is node \(id), which is not among --members: list all members, including \
+        \(directory) is node \(id), which is not listed in --members; list all members, including \
         those that have not moved
         """,
         status: .usage)

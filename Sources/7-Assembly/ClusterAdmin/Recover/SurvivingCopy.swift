@@ -54,7 +54,8 @@ extension SurvivingCopy {
     } catch {
       if case .file(.notFound) = error {
         throw CommandFailure(
-          "\(directory) is not a node's data directory: give DIR/nK, and omit empty ones")
+          "\(directory) is not a node's data directory; specify directories such as "
+            + "/var/lib/quoin/n1, and omit empty ones")
       }
       throw CommandFailure("\(directory): \(error); omit it to continue without it")
     }

@@ -36,7 +36,7 @@ package struct MemberList: Equatable {
       Set(addresses).count == addresses.count
     else {
       throw CommandFailure(
-        "--members names an id or an address twice", status: .usage)
+        "--members contains a duplicate ID or address", status: .usage)
     }
     self.members = members.sorted { $0.id < $1.id }
   }

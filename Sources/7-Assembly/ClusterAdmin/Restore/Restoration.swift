@@ -46,7 +46,7 @@ package struct Restoration {
   /// Makes `directory` the one of `node`. Throws, having changed nothing, when it holds anything.
   package func make(_ directory: String, node: UInt64) throws(CommandFailure) {
     guard plan.disk(of: node) != nil else {
-      throw CommandFailure("--node \(node) is not among --members", status: .usage)
+      throw CommandFailure("--node \(node) is not listed in --members", status: .usage)
     }
     let files = PosixFileSystem(root: directory)
     let lock: DirectoryLock
@@ -92,8 +92,8 @@ package struct Restoration {
       switch error {
       case .alreadyFormatted(let found):
         throw CommandFailure(
-          "\(directory) is not empty (\(found.joined(separator: ", "))): a snapshot is restored "
-            + "into a new directory; nothing was changed")
+          "\(directory) is not empty (\(found.joined(separator: ", "))); restore into a new "
+            + "or empty directory; nothing was changed")
       case .damaged, .poisoned, .diskFull, .unsupportedVersion, .foreign, .file:
         throw CommandFailure("cannot create \(directory): \(error); repeat the command")
       }

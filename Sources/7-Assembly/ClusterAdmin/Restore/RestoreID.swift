@@ -57,9 +57,9 @@ extension RestoreID {
     }
     guard id.isFresh(at: now) else {
       throw CommandFailure(
-        "--restore-id \(text) is older than a day: a node that lost its disk since is "
-          + "replaced with kvctl member replace; to restore the whole cluster, begin with its "
-          + "first node, without --restore-id")
+        "--restore-id \(text) is older than a day; to replace a node that has lost its disk, "
+          + "use kvctl member replace; to restore the whole cluster, restore the first node "
+          + "without --restore-id")
     }
     return id
   }

@@ -36,8 +36,9 @@ package struct RestorePlan: Equatable {
       let next = epoch ?? old.epoch + 1
       guard next > old.epoch else {
         throw CommandFailure(
-          "--epoch \(next): the snapshot is of epoch \(old.epoch), the restored cluster needs a "
-            + "later one, or its old members could join it", status: .usage)
+          "--epoch \(next) must be greater than the snapshot's recovery epoch "
+            + "(\(old.epoch)); otherwise old members could join the restored cluster",
+          status: .usage)
       }
       guard next <= ClusterID.lastEpoch else {
         throw CommandFailure("--epoch must be at most \(ClusterID.lastEpoch)", status: .usage)

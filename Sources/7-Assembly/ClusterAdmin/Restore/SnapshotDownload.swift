@@ -45,7 +45,8 @@ package struct SnapshotDownload {
         try await fetch(from: sources[attempt % sources.count])
         guard reached > before else {
           throw CommandFailure(
-            "\(sources[attempt % sources.count]) sent nothing of the snapshot: save again")
+            "\(sources[attempt % sources.count]) sent no snapshot data; run kvctl snapshot "
+              + "save again")
         }
       } catch let error as ClientError {
         if reached > before { lastByte = .now }
@@ -69,7 +70,8 @@ package struct SnapshotDownload {
       let wanted = position ?? part.position
       guard part.position == wanted, part.offset == reached, size.map({ $0 == part.size }) ?? true
       else {
-        throw CommandFailure("\(source) sent another file than \(wanted): save again")
+        throw CommandFailure(
+          "\(source) sent a file other than \(wanted); run kvctl snapshot save again")
       }
       position = wanted
       try target.write(part.bytes, at: part.offset)

@@ -87,7 +87,8 @@ package struct SnapshotTarget {
     let verified = Result { () throws(CommandFailure) in try verify() }
     guard isOwn else {
       throw CommandFailure(
-        "\(staging) was removed or replaced: does another save write \(destination.name)?")
+        "\(staging) was removed or replaced; check whether another kvctl snapshot save is "
+          + "writing \(destination.name)")
     }
     let saved = try verified.get()
     guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
@@ -109,8 +110,8 @@ package struct SnapshotTarget {
     } catch {
       let finding = if case .damaged(let damage) = error { damage.finding } else { "\(error)" }
       throw CommandFailure(
-        "nothing was saved, because the snapshot could not be restored: \(finding); try again, "
-          + "with the kvctl of the nodes' version")
+        "nothing was saved, because the snapshot could not be restored: \(finding); retry "
+          + "with a kvctl of the same version as the nodes")
     }
   }
 
@@ -158,7 +159,7 @@ package struct SnapshotTarget {
       case .file(.io(_, _, let code)): Errno(rawValue: code)
       case _: nil
       }
-    let hint = destination.path == nil ? "; set TMPDIR to a directory with room for it" : ""
+    let hint = destination.path == nil ? "; set TMPDIR to a directory with enough free space" : ""
     return CommandFailure("cannot write \(path): \(cause?.description ?? "\(error)")\(hint)")
   }
 }

@@ -103,7 +103,8 @@ package struct AddressDefinition: Equatable {
           .map { "node \(node.id.number): \($0.remark)" }
       }
     let none =
-      list.nodes.isEmpty ? ["no node has addresses.networks: see kvctl setup --networks"] : []
+      list.nodes.isEmpty
+      ? ["addresses.networks is not set on any node; set it with kvctl setup --networks"] : []
     return strangers + problems + none
   }
 

@@ -56,14 +56,16 @@ package enum MembershipPlan {
           throw failure("node \(id.number) is not a member")
         }
         guard node.canStore else {
-          throw failure("node \(id.number) is unreachable, or its disk does not work")
+          throw failure("node \(id.number) is unreachable, or its disk has failed")
         }
       }
     case .trim(let last):
       let kept = members.filter { $0.id <= last && $0.standing == .voter }
       guard members.contains(where: { $0.id > last }) else { return }
       guard kept.count(where: \.canStore) > kept.count / 2 else {
-        throw failure("too few of the voters up to node \(last.number) are running for a quorum")
+        throw failure(
+          "the remaining voters (IDs up to \(last.number)) would have no quorum: too few of "
+            + "them are running")
       }
     }
   }

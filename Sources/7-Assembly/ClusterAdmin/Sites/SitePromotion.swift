@@ -57,24 +57,27 @@ package struct SitePromotion {
           continue
         }
         throw failure(
-          "node \(id.number) is in \(cluster.epochText) already: run kvctl member token --node "
-            + "\(own.number) there, and the command that it prints here, with --reset")
+          "node \(id.number) is already in \(cluster.epochText); run kvctl member token "
+            + "--node \(own.number) on that node, then run the printed command on this machine "
+            + "with --reset")
       }
       guard !response.hasLeader else {
         throw failure(
-          "node \(id.number) has a leader, so the cluster is running: stop the lost site, or use "
-            + "kvctl site switch. If this site is promoted already, the other survivors join with "
-            + "kvctl member token and --reset")
+          "node \(id.number) has a leader, so the cluster is running: stop the lost site, or "
+            + "use kvctl site switch. If this site has already been promoted, rejoin the other "
+            + "survivors with kvctl member token and --reset")
       }
       guard survivors.contains(id) || response.cluster == nil else {
-        throw failure("node \(id.number) is running too: name it as a survivor, or stop it")
+        throw failure("node \(id.number) is also running; list it as a survivor, or stop it")
       }
     }
     guard survivors.contains(own) else {
-      throw failure("this machine is node \(own.number), which is not among the survivors")
+      throw failure("this machine is node \(own.number), which is not in the list of survivors")
     }
     guard membership.voters.count(where: survivors.contains) <= membership.voters.count / 2 else {
-      throw failure("the survivors are a quorum: start and connect them, and they elect a leader")
+      throw failure(
+        "the survivors form a quorum, so no promotion is needed; start and connect them to "
+          + "elect a leader")
     }
     return try survivors.filter { $0 != own }.map { id throws(CommandFailure) in
       guard let member = membership.members[id] else {
@@ -84,8 +87,8 @@ package struct SitePromotion {
         let last = response.lastEntry
       else {
         throw failure(
-          "node \(id.number) does not report its log at \(member.clientAddress): start it, or "
-            + "leave it out and lose what only it has")
+          "node \(id.number) did not report its log position at \(member.clientAddress); "
+            + "start it, or omit it and lose any writes that only it has")
       }
       return Survivor(id: id, address: member.clientAddress, last: last)
     }
@@ -98,8 +101,8 @@ package struct SitePromotion {
   private func checkIsLatest(_ own: LogPosition) throws(CommandFailure) {
     guard let best = others.max(by: { $0.last < $1.last }), best.last > own else { return }
     throw Self.failure(
-      "node \(best.id.number) has the latest log (entry \(best.last.index.number); this one ends "
-        + "at \(own.index.number)): run this command on its machine, "
+      "node \(best.id.number) has the latest log (entry \(best.last.index.number); this "
+        + "node's log ends at entry \(own.index.number)); run this command on "
         + "\(Endpoint(best.address)?.host ?? best.address)")
   }
 
@@ -109,9 +112,9 @@ package struct SitePromotion {
     let write = plan.entries.last { if case .command = $0.payload { true } else { false } }
     let time = write.map { "\($0.logTime.utc)" } ?? "\(plan.keptTime.utc) or earlier"
     return [
-      "latest log  node \(node.id), to entry \(plan.kept.index.number)",
+      "latest log  node \(node.id), up to entry \(plan.kept.index.number)",
       "last write  \(time); anything that the lost site acknowledged later is lost",
-      "given up    " + lost.map { "\($0)" }.joined(separator: ", "),
+      "lost nodes  " + lost.map { "\($0)" }.joined(separator: ", "),
     ]
   }
 
@@ -126,8 +129,8 @@ package struct SitePromotion {
     }
     if isService { try await ServiceManager.start(restarting: false) }
     let address = plan.membership.members[NodeID(node.id)]?.clientAddress ?? ""
-    var lines = ["node \(node.id) is the only voter of epoch \(plan.nextCluster.epoch)"]
-    if !isService { lines.append("start it again") }
+    var lines = ["node \(node.id) is the only voter in recovery epoch \(plan.nextCluster.epoch)"]
+    if !isService { lines.append("restart the node") }
     for other in others {
       let entry =
         try node.folder.isMade
@@ -142,7 +145,7 @@ package struct SitePromotion {
     defer { withExtendedLifetime(lock) {} }
     let final = try RecoveryPlan([SurvivingCopy(reading: node.data)])
     guard final.kept == plan.kept, final.cluster == plan.cluster else {
-      throw Self.failure("the log has grown meanwhile, so a leader is running")
+      throw Self.failure("the log grew during the promotion, so a leader is still running")
     }
     try RecoveryApplication(final, ReplayedState(final), keeping: nil).run()
   }

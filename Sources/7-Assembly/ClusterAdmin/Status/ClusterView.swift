@@ -66,8 +66,9 @@ extension ClusterView {
       let other = answers.first(where: { $0.status.cluster.number != one.number })
     {
       throw CommandFailure(
-        "two clusters answer: \(one) at \(answers[0].endpoint), \(other.status.cluster) at "
-          + "\(other.endpoint); name the endpoints of one", status: .usage)
+        "the endpoints belong to two clusters: \(one) at \(answers[0].endpoint), "
+          + "\(other.status.cluster) at \(other.endpoint); specify the endpoints of only one "
+          + "cluster", status: .usage)
     }
     guard let view = ClusterView(answers) else {
       for (endpoint, result) in zip(endpoints, results) {
@@ -99,7 +100,7 @@ extension ClusterView {
           "start the cluster (kvctl cluster up)"
         }
       throw CommandFailure(
-        "no node answers at \(asked): \(advice) or pass --endpoints", status: .unavailable)
+        "no node responds at \(asked): \(advice) or pass --endpoints", status: .unavailable)
     }
     guard let answer = await view.answerBesideWitness(timeout) else { return view }
     return ClusterView(answers + [answer]) ?? view

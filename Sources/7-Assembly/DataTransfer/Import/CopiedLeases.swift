@@ -22,8 +22,9 @@ actor CopiedLeases {
       guard try await isCopy(existing, seconds: granted) else {
         throw ClientError(
           .badRequest,
-          "lease \(number) exists in both clusters and is not the same lease: its keys would "
-            + "expire with the wrong one. Revoke it here, or let it expire, and repeat the import",
+          "lease \(number) from etcd has the same ID as a different lease in this cluster, "
+            + "so its keys would expire at the wrong time. Revoke the lease in this cluster, or "
+            + "let it expire, and repeat the import",
           outcome: .notApplied, retryable: false)
       }
       _ = try await client.renewLease(existing.id)

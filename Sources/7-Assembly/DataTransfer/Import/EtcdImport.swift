@@ -34,8 +34,8 @@ package struct EtcdImport: Sendable {
       where error.code == .badRequest
     {
       throw CommandFailure(
-        "etcd at \(endpoint) rejects --etcd-user: the name or password is wrong, or authentication "
-          + "is not enabled there", status: .usage)
+        "etcd at \(endpoint) rejected --etcd-user: invalid user name or password, or "
+          + "authentication is not enabled there", status: .usage)
     } catch {
       throw Self.unreachable(endpoint, error)
     }
@@ -45,24 +45,25 @@ package struct EtcdImport: Sendable {
       guard error.code == .badRequest else { throw Self.unreachable(endpoint, error) }
       let advice =
         login == nil
-        ? "If it has authentication enabled, give --etcd-user; for TLS give --etcd-cacert"
-        : "The user of --etcd-user needs read permission for every key"
+        ? "If it has authentication enabled, specify --etcd-user; for TLS, specify --etcd-cacert"
+        : "The user in --etcd-user needs read permission for every key"
       throw CommandFailure(
-        "etcd at \(endpoint) rejects a read of all keys. \(advice)", status: .usage)
+        "etcd at \(endpoint) rejected the request to read all keys. \(advice)", status: .usage)
     }
     keepsOrigins = try await client.status().level >= Level(4)
     if !keepsOrigins {
       monitor.warn(
-        "below cluster level 4, keys lose their creation order, and a lock's waiter can become its "
-          + "holder; run `kvctl cluster upgrade` and repeat the import to keep it")
+        "below feature level 4, imported keys lose their creation order, so a client waiting "
+          + "for a lock can become its holder; to preserve the order, run `kvctl cluster "
+          + "upgrade` and repeat the import")
     }
     try await client.raiseRevision(to: Self.revision(above: newest))
   }
 
   private static func unreachable(_ endpoint: Endpoint, _ error: ClientError) -> CommandFailure {
     CommandFailure(
-      "no etcd answers at \(endpoint): \(error.message). It must be 3.4 or newer; for TLS give "
-        + "--etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable)
+      "cannot connect to etcd at \(endpoint): \(error.message). etcd must be 3.4 or newer; "
+        + "for TLS, specify --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable)
   }
 
   /// Copies all keys.
@@ -78,11 +79,11 @@ package struct EtcdImport: Sendable {
       var work = self
       try await work.copy()
       guard !monitor.isInterrupted else {
-        throw CommandFailure("interrupted after \(Figures.counted(work.copied, "key")): repeat it")
+        throw CommandFailure(
+          "interrupted after \(Figures.counted(work.copied, "key")); repeat the import")
       }
       try report(
-        "copied \(Figures.counted(work.copied, "key")), as they were at etcd's revision "
-          + "\(work.revision)")
+        "copied \(Figures.counted(work.copied, "key")) as of etcd revision \(work.revision)")
       try work.checkComplete()
       if following { try await work.follow() }
       return work
@@ -99,8 +100,8 @@ package struct EtcdImport: Sendable {
       try await work.catchUp()
       try work.checkComplete()
       try report(
-        "followed \(Figures.grouped(work.followed)) changes: everything up to etcd's revision "
-          + "\(work.revision) is here")
+        "replicated \(Figures.grouped(work.followed)) changes; up to date with etcd revision "
+          + "\(work.revision)")
     }
     // Gives the leases' holders time to switch clusters.
     await leases.renew()
@@ -171,7 +172,7 @@ package struct EtcdImport: Sendable {
   mutating func catchUp() async throws(ClientError) {
     let target = revision + (try await missing())
     guard revision < target else { return }
-    monitor.warn("copying the changes up to revision \(target); interrupt again to give up")
+    monitor.warn("copying the changes up to revision \(target); press Ctrl-C again to abort")
     let changes = try await source.changes(after: revision)
     while revision < target { try await apply(changes.next()) }
     monitor.clear()
@@ -193,8 +194,8 @@ package struct EtcdImport: Sendable {
   func checkComplete() throws(CommandFailure) {
     guard skipped > 0 else { return }
     throw CommandFailure(
-      "the copy is incomplete: skipped \(Figures.counted(skipped, "key")) beyond the size limits; "
-        + "shorten or delete each in etcd, and repeat the import")
+      "the copy is incomplete: skipped \(Figures.counted(skipped, "key")) over the size "
+        + "limits; shorten or delete each in etcd, and repeat the import")
   }
 
   /// - Returns: how many of the changes were not skipped for their size.

@@ -53,13 +53,13 @@ package struct Reversion {
     try await write()
     guard skipped > 0, !isDryRun else { return }
     throw CommandFailure(
-      "\(summary), but skipped \(Figures.counted(skipped, "key")) beyond the size limits")
+      "\(summary), but skipped \(Figures.counted(skipped, "key")) over the size limits")
   }
 
   /// What was done.
   package var summary: String {
-    "put back \(Figures.counted(restored, "key")) and deleted \(Figures.grouped(deleted))"
-      + (leased > 0 ? " (left out: \(Figures.counted(leased, "key")) with a lease)" : "")
+    "restored \(Figures.counted(restored, "key")) and deleted \(Figures.grouped(deleted))"
+      + (leased > 0 ? " (skipped \(Figures.counted(leased, "key")) attached to a lease)" : "")
   }
 
   private mutating func undo(
@@ -82,8 +82,8 @@ package struct Reversion {
     // Done twice it would fail: the keys have changed then.
     guard try await client.transact(transaction).result.succeeded else {
       throw CommandFailure(
-        "another client is writing these keys: \(restored + deleted) were reverted; repeat the "
-          + "command for the rest", status: .negative)
+        "another client is writing these keys: \(restored + deleted) keys were reverted; "
+          + "repeat the command for the rest", status: .negative)
     }
     for step in transaction.success {
       if case .put = step { restored += 1 } else { deleted += 1 }

@@ -80,7 +80,8 @@ struct LineReader: ~Copyable {
   /// A line, or several that belong together, exceeds `Limits.lineBytes`.
   var tooLong: CommandFailure {
     CommandFailure(
-      "\(name): line \(lines + 1) is longer than \(Limits.lineBytes) bytes: is this the right file?"
+      "\(name): line \(lines + 1) is longer than \(Limits.lineBytes) bytes; check that this "
+        + "is the right file"
     )
   }
 

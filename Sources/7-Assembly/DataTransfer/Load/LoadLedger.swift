@@ -55,11 +55,11 @@ struct LoadLedger {
       switch (prefix.records, ahead.count) {
       case (0, 0): "nothing was written"
       case (0, let others): "only \(others) of the first \(others + failed) records were written"
-      case (let first, 0): "the first \(Figures.grouped(first)) records were written, no other"
+      case (let first, 0): "only the first \(Figures.grouped(first)) records were written"
       case (let first, let others):
         "the first \(Figures.grouped(first)) records and \(others) of the next \(others + failed) "
           + "were written"
       }
-    return unknown == 0 ? written : written + "; \(unknown) more may have been"
+    return unknown == 0 ? written : written + "; \(unknown) more may have been written"
   }
 }

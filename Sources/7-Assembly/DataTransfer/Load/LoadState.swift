@@ -20,7 +20,8 @@ package struct LoadState: Equatable {
     guard (try? FileDescriptor.open(FilePath(path), .readOnly).close()) != nil else { return nil }
     let text = try InputFile(path, monitor: SilentMonitor()).readAll(limit: 4096)
     guard let state = parse(text) else {
-      throw CommandFailure("\(path) is not a state file of kvctl load: name another, or delete it")
+      throw CommandFailure(
+        "\(path) is not a state file of kvctl load; specify a different file, or delete it")
     }
     return state
   }

@@ -36,9 +36,9 @@ struct NDJSONReader: RecordReader {
     } catch {
       throw RecordError(error.description + Self.advice(line, error))
     }
-    guard let key else { throw RecordError(#"no field "key""#) }
+    guard let key else { throw RecordError(#"missing field "key""#) }
     guard !key.isEmpty else { throw .emptyKey }
-    guard let value else { throw RecordError(#"no field "value""#) }
+    guard let value else { throw RecordError(#"missing field "value""#) }
     return (key, value)
   }
 
@@ -54,7 +54,7 @@ struct NDJSONReader: RecordReader {
     case .number, .flag, .object, .array: return try scanner.skipValue()
     case .null:
       throw .expected(
-        #"a value instead of null ("" for an empty one, "null" for the word, no line for none)"#,
+        #"a value instead of null (use "" for an empty value, or remove the line)"#,
         at: scanner.offset)
     }
   }
@@ -63,9 +63,9 @@ struct NDJSONReader: RecordReader {
   private static func advice(_ line: Bytes, _ fault: JSONFault) -> String {
     let first = line.first { $0 > UInt8(ascii: " ") }
     if first == UInt8(ascii: "[") {
-      return "; jq -c '.[]' FILE writes an array's elements as lines"
+      return "; to convert a JSON array to NDJSON, run jq -c '.[]' FILE"
     }
     guard first == UInt8(ascii: "{"), fault == .truncated else { return "" }
-    return "; jq -c . FILE writes each object on one line"
+    return "; to put each object on one line, run jq -c . FILE"
   }
 }

@@ -32,10 +32,10 @@ struct RecordError: Error, Equatable {
     while case .valid(let letter) = parser.parseScalar(from: &input) { sound += letter.count }
     let shown = line.dropFirst(max(0, sound - 20)).prefix(40)
     let asWestern = TextDecoder(.western).flatMap { try? $0.decode(Array(shown)) }
-    let reading = asWestern.map { " reads \"\(EscapedText.string($0[...]))\" there" } ?? ""
+    let reading = asWestern.map { " decodes it as \"\(EscapedText.string($0[...]))\"" } ?? ""
     return RecordError(
-      "\"\(EscapedText.string(shown))\" is not UTF-8: fix the line, or give the file's encoding; "
-        + "--encoding \(TextEncoding.western.name)\(reading), --encoding bytes loads it "
-        + "unconverted")
+      "\"\(EscapedText.string(shown))\" is not UTF-8: fix the line, or specify the file's "
+        + "encoding; --encoding \(TextEncoding.western.name)\(reading), --encoding bytes loads "
+        + "it unconverted")
   }
 }

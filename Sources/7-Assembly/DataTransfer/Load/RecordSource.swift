@@ -125,7 +125,7 @@ package struct RecordSource: ~Copyable {
     let possible = TableSeparator.possible(start)
     guard possible.count < 2 else {
       let names = possible.map(\.name).joined(separator: " or ")
-      throw failure("\(names) could be the separator: choose one with --separator", line: 1)
+      throw failure("the separator is ambiguous (\(names)); specify it with --separator", line: 1)
     }
     return possible.first ?? .comma
   }

@@ -62,9 +62,9 @@ struct TSVReader: RecordReader {
   }
 
   private static func advice(_ line: Bytes) -> String {
-    if line.first == UInt8(ascii: "{") { return "; is it --format ndjson?" }
+    if line.first == UInt8(ascii: "{") { return "; for JSON input, use --format ndjson" }
     let isTable = line.contains { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ";") }
-    return isTable ? "; is it --format csv?" : ""
+    return isTable ? "; for CSV input, use --format csv" : ""
   }
 
   /// Whether a spreadsheet would have written the line so: a key in quotation marks, or a value

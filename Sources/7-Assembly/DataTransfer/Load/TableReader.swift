@@ -61,8 +61,8 @@ struct TableReader: RecordReader {
     let used = (cells.lastIndex { !$0.isEmpty } ?? 0) + 1
     guard areNamed || used <= 2 else {
       throw RecordError(
-        "\(used) cells instead of a key and a value: put a value that holds \(separator.name) in "
-          + "quotation marks, or name two columns key and value in a first row")
+        "\(used) cells instead of a key and a value; quote any value that contains "
+          + "\(separator.name), or add a header row with the columns key and value")
     }
     guard cells.count > max(places.key, places.value) else {
       let shown = EscapedText.string(cells.last?.prefix(40) ?? [])

@@ -70,7 +70,8 @@ struct TableRow {
       rest = rest.drop { $0 == Self.space }
       guard rest.isEmpty || rest.first == separator else {
         throw RecordError(
-          "unexpected text after a cell's closing quotation mark; double the marks inside a cell")
+          "unexpected text after a cell's closing quotation mark; write a quotation mark "
+            + "inside a cell as two quotation marks")
       }
       cells.append(Cell(content: content[...], isQuoted: true))
       isOpen = false

@@ -64,7 +64,7 @@ struct AddressView {
       if !report.remark.isEmpty { lines.append("\(answer.id): \(report.remark)") }
       if let conflict = report.lastConflict {
         lines.append(
-          "\(answer.id): \(conflict.hardware) claimed the address "
+          "\(answer.id): \(conflict.hardware) claimed the VIP "
             + "\(Figures.seconds(Double(conflict.millisecondsAgo) / 1000)) ago")
       }
     }

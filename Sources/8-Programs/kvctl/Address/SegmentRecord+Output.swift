@@ -15,7 +15,7 @@ extension SegmentRecord.Finding {
     case .twoHolders(let one, let other, let from, let until):
       "\(at(until))  TWO HOLDERS \(one) and \(other) in \(Self.milliseconds(until.since(from)))"
     case .nobody(let from, let until):
-      "\(at(until))  nobody for \(Self.milliseconds(until.since(from)))"
+      "\(at(until))  no holder for \(Self.milliseconds(until.since(from)))"
     }
   }
 

@@ -23,8 +23,8 @@ extension ClusterStart {
       running.removeAll { node, process in
         guard let ending = process.exitStatus() else { return false }
         Terminal.complain(
-          "node \(node.file.id) ended with \(ending); start it again: kvctl cluster up --data "
-            + "\(data) --node \(node.file.id)")
+          "node \(node.file.id) exited with \(ending); to restart it, run kvctl cluster up "
+            + "--data \(data) --node \(node.file.id)")
         return true
       }
     }

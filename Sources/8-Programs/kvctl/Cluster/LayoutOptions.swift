@@ -34,11 +34,13 @@ struct LayoutOptions: ParsableArguments {
     let peerBase = peerBase ?? Self.peerBase
     let room = UInt16.max - UInt16(count)
     guard clientBase > 0, peerBase > 0, clientBase <= room, peerBase <= room else {
-      throw ValidationError("--client-base and --peer-base must be ports with room for all nodes.")
+      throw ValidationError(
+        "--client-base and --peer-base must leave one valid port for each node.")
     }
     let distance = max(clientBase, peerBase) - min(clientBase, peerBase)
     guard distance >= count else {
-      throw ValidationError("--client-base and --peer-base overlap: keep them \(count) apart.")
+      throw ValidationError(
+        "--client-base and --peer-base overlap; they must differ by at least \(count).")
     }
     guard vip.map({ $0 == "none" || Endpoint($0) != nil }) ?? true else {
       throw ValidationError("--vip must be host:port, or none.")
@@ -79,8 +81,9 @@ struct LayoutOptions: ParsableArguments {
     ]
     guard let option = isOther.first(where: \.is)?.option else { return }
     throw CommandFailure(
-      "\(cluster.directory) already holds a cluster of \(cluster.nodes.count) at \(first.client): "
-        + "omit \(option), or recreate it with --fresh, which deletes its data",
+      "\(cluster.directory) already contains a \(cluster.nodes.count)-node cluster at "
+        + "\(first.client); omit \(option), or recreate the cluster with --fresh, which deletes "
+        + "its data",
       status: .usage)
   }
 }

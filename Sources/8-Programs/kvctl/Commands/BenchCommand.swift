@@ -54,7 +54,7 @@ struct BenchCommand: AsyncParsableCommand {
       ((0...(1 << 20)).contains(valueSize), "--value-size must be between 0 and 1048576."),
       (seconds.map { $0 > 0 && $0 < 1e6 } ?? true, "--seconds must be positive."),
       (count.map { $0 > 0 } ?? true, "--count must be positive."),
-      (seconds == nil || count == nil, "Give --seconds or --count, not both."),
+      (seconds == nil || count == nil, "Specify --seconds or --count, not both."),
       (rate.map { $0 > 0 && $0 < 1e8 } ?? true, "--rate must be positive."),
       (rate != nil || !drop, "--drop needs --rate."),
       ((0...30_000).contains(idle), "--idle must be between 0 and 30000."),

@@ -12,7 +12,7 @@ struct ClusterCommand: AsyncParsableCommand {
 
   struct Secret: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Create the secret that the replicas of a container cluster mount.",
+      abstract: "Create the shared secret for a cluster that runs in containers.",
       discussion: """
         Writes a CA (tls.crt, tls.key) and a password for root (root-password). Existing files are \
         kept. See docs/guides/CONTAINERS.md.
@@ -27,7 +27,7 @@ struct ClusterCommand: AsyncParsableCommand {
     func run() throws {
       let secret = ClusterSecret(directory)
       let state = try secret.create() ? "created" : "kept"
-      try Printer.print("\(state) the secret; the password of root is in \(secret.passwordFile)")
+      try Printer.print("\(state) the secret; the root password is in \(secret.passwordFile)")
     }
   }
 
@@ -54,7 +54,7 @@ struct ClusterCommand: AsyncParsableCommand {
       try printer.line(ended == 0 ? "nothing was running" : "stopped \(ended) nodes")
       if !killed.isEmpty {
         let pids = killed.map(String.init).joined(separator: ", ")
-        try printer.line("killed, because they did not stop: \(pids)")
+        try printer.line("killed processes that did not stop after SIGTERM: \(pids)")
       }
       try printer.flush()
     }

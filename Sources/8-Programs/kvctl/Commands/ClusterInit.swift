@@ -59,7 +59,7 @@ struct ClusterInit: AsyncParsableCommand {
       authentication: machine == nil ? .disabled : .generatedPassword)
     try creation.run()
     var printer = Printer()
-    try printer.line("created a cluster of \(creation.nodes.count) in \(directory)")
+    try printer.line("created a \(creation.nodes.count)-node cluster in \(directory)")
     for line in RootPassword(in: directory).hint { try printer.line(line) }
     if machine == nil {
       try printer.line("start it:  kvctl cluster up --data \(place.data)")
@@ -78,7 +78,7 @@ struct ClusterInit: AsyncParsableCommand {
     guard !tokens.isEmpty else { return start }
     return start + ["", "then, within an hour, run one of these on each other machine:", ""]
       + tokens.map { "  kvnode join \($0.text)" }
-      + ["", "each works once; kvctl member token makes more"]
+      + ["", "each token can be used once; to create more, run kvctl member token"]
   }
 }
 

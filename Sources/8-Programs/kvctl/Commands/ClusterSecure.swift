@@ -33,7 +33,7 @@ struct ClusterSecure: AsyncParsableCommand {
     let nodes = try LocalNode.all(in: place.ofMember)
     guard !nodes.isEmpty else {
       throw CommandFailure(
-        "\(place.data) holds no node: name the directory of this machine's nodes with --data",
+        "no node data in \(place.data); specify the data directory with --data",
         status: .usage)
     }
     let last = EncryptionModes(clients: keepPlainClients ? .both : .on, members: .on)
@@ -80,7 +80,8 @@ struct ClusterSecure: AsyncParsableCommand {
   ) throws {
     guard token == nil else {
       return try say([
-        "this machine is ready; once all are, run kvctl cluster secure --finish on each"
+        "this machine is ready; when all machines are ready, run kvctl cluster secure "
+          + "--finish on each"
       ])
     }
     guard let place = members.first(where: { $0.id == NodeID(node.id) })?.clientAddress else {
@@ -92,7 +93,7 @@ struct ClusterSecure: AsyncParsableCommand {
     try say(
       ["this machine is ready. Within an hour, run one of these on each other machine:", ""]
         + tokens.map { "  kvctl cluster secure \($0.text)" }
-        + ["", "after the last one, on every machine: kvctl cluster secure --finish"])
+        + ["", "then run this on every machine: kvctl cluster secure --finish"])
   }
 
   private func say(_ lines: [String]) throws {

@@ -43,7 +43,7 @@ struct ClusterUp: AsyncParsableCommand {
 
   func validate() throws {
     guard node == nil || !fresh else {
-      throw ValidationError("--node and --fresh exclude each other.")
+      throw ValidationError("--node and --fresh are mutually exclusive.")
     }
     guard node != nil || !empty else {
       throw ValidationError("--empty needs --node.")
@@ -96,7 +96,8 @@ struct ClusterUp: AsyncParsableCommand {
     }
     guard node == nil else {
       throw CommandFailure(
-        "\(directory) holds no cluster: start it without --node first", status: .usage)
+        "no cluster in \(directory); create one by running this command without --node",
+        status: .usage)
     }
     let creation = ClusterCreation(
       directory: directory, nodes: layout.files, authority: secure ? try .made() : nil,
@@ -113,8 +114,9 @@ struct ClusterUp: AsyncParsableCommand {
     let hasLeader = try await start.waitUntilJoined(node)
     try Printer.print(
       hasLeader
-        ? "node \(node.file.id) is back at \(node.file.client)"
-        : "node \(node.file.id) runs at \(node.file.client) and finds no leader: start the others")
+        ? "node \(node.file.id) is running again at \(node.file.client)"
+        : "node \(node.file.id) is running at \(node.file.client) but has no leader; start "
+          + "the other nodes")
   }
 
   private func refuseRunning(_ node: LocalCluster.Node) throws(CommandFailure) {
@@ -149,7 +151,7 @@ struct ClusterUp: AsyncParsableCommand {
       Dialing.isEncrypted ? "curl\(user) --cacert \(authority) https://" : "curl http://"
     try Printer.print(
       [
-        "the cluster serves at \(entry)", "",
+        "the cluster is ready at \(entry)", "",
       ] + hint + [
         "  kvctl put\(option) greeting hello",
         "  kvctl get\(option) greeting",

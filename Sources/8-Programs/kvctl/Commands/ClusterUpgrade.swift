@@ -4,7 +4,7 @@ internal import RaftTypes
 
 struct ClusterUpgrade: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "upgrade", abstract: "Finalize a rolling upgrade by raising the cluster level.",
+    commandName: "upgrade", abstract: "Finalize a rolling upgrade by raising the feature level.",
     discussion: """
       Run this after every member has been restarted with the new binary. Until then, the cluster \
       behaves like the previous version and can be rolled back. Afterwards, older binaries cannot \
@@ -21,6 +21,6 @@ struct ClusterUpgrade: AsyncParsableCommand {
     let level = try await KeyValueClient(connection.configuration()).upgrade()
     try Printer.print(
       output.format == .json
-        ? #"{"level":\#(level.number)}"# : "the cluster is on \(level)")
+        ? #"{"level":\#(level.number)}"# : "the cluster is at feature level \(level.number)")
   }
 }

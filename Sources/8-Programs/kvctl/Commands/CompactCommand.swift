@@ -26,7 +26,7 @@ struct CompactCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard revision == nil || keep == nil else {
-      throw ValidationError("Give a revision or --keep, not both.")
+      throw ValidationError("Specify a revision or --keep, not both.")
     }
     guard keep != 0 else { throw ValidationError("--keep must be at least 1.") }
   }

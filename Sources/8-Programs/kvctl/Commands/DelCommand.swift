@@ -47,7 +47,8 @@ struct DelCommand: AsyncParsableCommand {
     guard !all else { return }
     guard Terminal.canAsk else {
       throw CommandFailure(
-        "that range is every key of the cluster: add --all to delete them all; nothing was deleted",
+        "the range covers every key in the cluster; add --all to delete them all; nothing "
+          + "was deleted",
         status: .usage)
     }
     let count = try await client.page(RangeQuery(range: .all, content: .countOnly)).count
@@ -61,7 +62,7 @@ struct DelCommand: AsyncParsableCommand {
     switch (key, range) {
     case (let key?, nil): return .key(key.bytes)
     case (nil, let range?): return range
-    default: throw ValidationError("Give a key, or --prefix, or --start and --end.")
+    default: throw ValidationError("Specify a key, or --prefix, or --start and --end.")
     }
   }
 }

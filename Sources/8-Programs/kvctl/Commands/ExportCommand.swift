@@ -45,7 +45,8 @@ struct ExportCommand: AsyncParsableCommand {
     try printer.flush()
     guard leased > 0 else { return }
     monitor.warn(
-      "an import would keep \(Figures.counted(leased, "key")) with a lease forever, including "
-        + "locks: omit them with --skip-leased")
+      "the export includes \(Figures.counted(leased, "key")) attached to a lease (such as "
+        + "locks), which would never expire after an import; use --skip-leased to omit leased "
+        + "keys")
   }
 }

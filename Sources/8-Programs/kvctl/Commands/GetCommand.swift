@@ -23,9 +23,11 @@ struct ReadOptions: ParsableArguments {
 
   var consistency: Consistency { stale ? .stale : byLease ? .lease : .linearizable }
   func validate() throws {
-    guard !(stale && byLease) else { throw ValidationError("--stale or --by-lease, not both") }
+    guard !(stale && byLease) else {
+      throw ValidationError("--stale and --by-lease are mutually exclusive")
+    }
     guard revision == nil || at == nil else {
-      throw ValidationError("--revision or --at, not both")
+      throw ValidationError("--revision and --at are mutually exclusive")
     }
   }
 

@@ -34,7 +34,7 @@ struct ImportCommand: AsyncParsableCommand {
   var etcdKey: String?
   @Option(
     help: ArgumentHelp(
-      "User of etcd that may read all keys. Prompts for the password if it is omitted.",
+      "etcd user with read access to all keys. Prompts for the password if it is omitted.",
       valueName: "name[:password]"))
   var etcdUser: String?
 
@@ -50,12 +50,14 @@ struct ImportCommand: AsyncParsableCommand {
       return
     }
     guard (etcdCert == nil) == (etcdKey == nil) else {
-      throw ValidationError("--etcd-cert and --etcd-key belong together: give both.")
+      throw ValidationError("--etcd-cert and --etcd-key must be specified together.")
     }
     guard Endpoint(fromEtcd) != nil else {
-      throw ValidationError("--from-etcd takes an address and a port, as 10.0.0.1:2379.")
+      throw ValidationError("--from-etcd must be host:port, such as 10.0.0.1:2379.")
     }
-    guard load.file == "-" else { throw ValidationError("Give a file or --from-etcd, not both.") }
+    guard load.file == "-" else {
+      throw ValidationError("Specify a file or --from-etcd, not both.")
+    }
   }
 
   func run() async throws {
@@ -68,7 +70,7 @@ struct ImportCommand: AsyncParsableCommand {
     let places = try load.access.resolve(load.endpoints)
     guard !places.contains(endpoint) else {
       throw CommandFailure(
-        "\(endpoint) is the destination cluster: give etcd's endpoint to --from-etcd",
+        "\(endpoint) is the destination cluster; specify the etcd endpoint with --from-etcd",
         status: .usage)
     }
     let client = KeyValueClient(
@@ -84,7 +86,7 @@ struct ImportCommand: AsyncParsableCommand {
       // Never from $QUOIN_PASSWORD_FILE, which holds the password of another cluster.
       let (user, password) =
         try text.contains(":")
-        ? SignIn.nameAndPassword(text) : (text, Terminal.askSecret("etcd password of \(text): "))
+        ? SignIn.nameAndPassword(text) : (text, Terminal.askSecret("etcd password for \(text): "))
       return EtcdSource.Login(user: user, password: password)
     }
     let work = try await EtcdImport(

@@ -26,7 +26,8 @@ struct LeaderCommand: AsyncParsableCommand {
         connection.resolved(), timeout: min(connection.timeout.duration, .milliseconds(1500)))
       let status = view.status
       guard let leader = status.leader else {
-        throw CommandFailure("no leader is known: see kvctl status", status: .unavailable)
+        throw CommandFailure(
+          "the cluster has no known leader; check kvctl status", status: .unavailable)
       }
       let client = status.nodes.first { $0.id == leader }?.clientAddress ?? ""
       var printer = Printer()
@@ -64,7 +65,7 @@ struct LeaderCommand: AsyncParsableCommand {
 
     func validate() throws {
       guard id == nil || to == nil else {
-        throw ValidationError("Give a node ID or --to, not both.")
+        throw ValidationError("Specify a node ID or --to, not both.")
       }
     }
 

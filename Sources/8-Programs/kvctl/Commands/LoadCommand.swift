@@ -93,7 +93,7 @@ struct LoadCommand: AsyncParsableCommand {
     switch output.format {
     case .simple, .table:
       let skipped =
-        result.skipped > 0 ? ", \(Figures.grouped(result.skipped)) were loaded before" : ""
+        result.skipped > 0 ? ", skipped \(Figures.grouped(result.skipped)) already loaded" : ""
       try printer.line(
         "loaded \(Figures.grouped(result.loaded)) records, \(Figures.bytes(result.bytes)), in "
           + "\(Figures.seconds(seconds)) (\(Figures.grouped(Int(rate)))/s)\(skipped)")

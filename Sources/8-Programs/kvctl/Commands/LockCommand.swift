@@ -87,7 +87,7 @@ struct HoldingOptions: ParsableArguments {
 
   static func check(_ name: KeyText) throws {
     guard name.bytes.isEmpty else { return }
-    throw ValidationError("The name is empty: is a shell variable unset?")
+    throw ValidationError("The name is empty; check for an unset shell variable.")
   }
 
   func validate() throws {

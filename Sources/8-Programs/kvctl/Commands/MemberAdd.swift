@@ -28,7 +28,7 @@ struct MemberAdd: AsyncParsableCommand {
 
   func validate() throws {
     guard !learner || replace == nil else {
-      throw ValidationError("--learner and --replace exclude each other.")
+      throw ValidationError("--learner and --replace are mutually exclusive.")
     }
   }
 

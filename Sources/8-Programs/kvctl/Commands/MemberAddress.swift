@@ -36,8 +36,8 @@ struct MemberAddress: AsyncParsableCommand {
     try Printer.print(
       isReached
         ? "node \(id) now has the address \(addresses.peer), and is reachable"
-        : "node \(id) now has the address \(addresses.peer), and does not answer yet: start it "
-          + "there, with listen.peer and listen.client as given here")
+        : "node \(id) now has the address \(addresses.peer), but is not reachable yet; set "
+          + "listen.peer and listen.client to the new addresses and start the node")
   }
 
   /// Somebody else at the new address means that it is mistyped. Nobody at all may be on the way.

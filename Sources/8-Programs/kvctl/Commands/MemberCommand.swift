@@ -112,8 +112,9 @@ struct MemberCommand: AsyncParsableCommand {
       try await waiting.arrive(
         NodeID(id.number), as: .stranger, KeyValueClient(configuration), output.format)
       Terminal.complain(
-        "stop node \(id) and wipe its data directory: if it has missed its removal, it can elect a "
-          + "second leader with a node that is started from an old copy of its directory")
+        "stop node \(id) and wipe its data directory: if it has not learned of its removal, "
+          + "it could elect a second leader together with a node started from an old copy of a "
+          + "data directory")
     }
   }
 }

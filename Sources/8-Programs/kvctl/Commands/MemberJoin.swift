@@ -48,7 +48,8 @@ struct MemberJoin: AsyncParsableCommand {
     let program = try kvnode ?? Executable.find("kvnode")
     guard let token = JoinToken(token), let issuer = Endpoint(token.place) else {
       throw CommandFailure(
-        "the token is invalid: paste the whole line that kvctl member token printed", status: .usage
+        "the token is invalid; paste the entire token that kvctl member token printed",
+        status: .usage
       )
     }
     Interruption.watch()

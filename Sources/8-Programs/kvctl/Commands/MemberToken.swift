@@ -10,7 +10,8 @@ struct MemberToken: AsyncParsableCommand {
     commandName: "token", abstract: "Create a join token for a new member of a TLS cluster.",
     discussion: """
       Run this as root on a member's machine. Prints the command for the new machine. A token can \
-      be used once and expires after one hour. To replace a dead machine, name its ID with --node.
+      be used once and expires after one hour. To replace a dead machine, specify its ID with \
+      --node.
 
       Examples:
         kvctl member token
@@ -26,7 +27,8 @@ struct MemberToken: AsyncParsableCommand {
     let own = try LocalNode.withAuthority(in: place.ofMember)
     try Dialing.encrypt(asNodeWillIn: own.data)
     guard Dialing.isEncrypted else {
-      throw CommandFailure("a token needs TLS on the client port: run kvctl cluster secure")
+      throw CommandFailure(
+        "join tokens require TLS on the client port; enable it with kvctl cluster secure")
     }
     let client =
       try own.client == nil

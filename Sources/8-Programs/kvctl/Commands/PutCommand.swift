@@ -15,7 +15,7 @@ struct ValueOptions: ParsableArguments {
   func validate() throws {
     guard (value == nil) != (file == nil) else {
       throw ValidationError(
-        "Give the value as an argument, as - for standard input, or with --file.")
+        "Specify the value as an argument, as - for standard input, or with --file.")
     }
   }
 
@@ -32,9 +32,10 @@ struct PutCommand: AsyncParsableCommand {
     commandName: "put", abstract: "Set the value of a key.",
     discussion: """
       If the response is lost, the write is retried with the same idempotency key and applied only \
-      once. Below cluster level 2, put instead fails and reports that the outcome is unknown. \
-      --resend retries there too. That is safe only if no other client writes the key until every \
-      contacted node is running again, because a stalled node may still submit the first attempt.
+      once. Below feature level 2, put instead fails and reports that the outcome is unknown. \
+      --resend enables retries at that level too. That is safe only if no other client writes the \
+      key until every contacted node is running again, because a stalled node may still submit the \
+      first attempt.
 
       Examples:
         kvctl put greeting hello
@@ -54,14 +55,14 @@ struct PutCommand: AsyncParsableCommand {
   var lock: LockText?
   @Flag(help: "Also print the previous value.")
   var prev = false
-  @Flag(help: "Retry after a lost response, even below cluster level 2.")
+  @Flag(help: "Retry after a lost response, even below feature level 2.")
   var resend = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard ttl == nil || lease == nil else {
-      throw ValidationError("--ttl and --lease exclude each other.")
+      throw ValidationError("--ttl and --lease are mutually exclusive.")
     }
   }
 
@@ -96,7 +97,7 @@ struct CasCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (revision == nil) == absent else {
-      throw ValidationError("Give one of --revision and --absent.")
+      throw ValidationError("Specify either --revision or --absent.")
     }
   }
 

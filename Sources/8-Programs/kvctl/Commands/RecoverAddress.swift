@@ -31,8 +31,8 @@ struct RecoverAddress: ParsableCommand {
       try printer.line("\(directory): updated the member addresses of node \(node.id)")
       try printer.line(
         """
-        next       listen.peer \(node.peer), listen.client \(node.client) in its node.yaml; then \
-        start it
+        next       set listen.peer to \(node.peer) and listen.client to \(node.client) in \
+        node.yaml, then start the node
         """)
     }
     try printer.flush()

@@ -9,8 +9,8 @@ struct RecoverCommand: ParsableCommand {
     commandName: "recover", abstract: "Recover a cluster after permanent loss of quorum.",
     discussion: """
       Stop all surviving nodes and pass their data directories, copied to one machine if \
-      necessary. Recovery starts a new epoch. A lost node that returns with its old data is \
-      rejected: delete its data and add it again. See docs/guides/RECOVERY.md for the full \
+      necessary. Recovery starts a new recovery epoch. A lost node that returns with its old data \
+      is rejected: delete its data and add it again. See docs/guides/RECOVERY.md for the full \
       procedure.
       """,
     subcommands: [Plan.self, Apply.self, RecoverAddress.self])
@@ -23,7 +23,8 @@ struct RecoverCommand: ParsableCommand {
     func validate() throws {
       let names = try directories.map { try Paths.absolute($0) }
       guard Set(names).count == names.count else {
-        throw ValidationError("a directory is named twice.")
+        throw ValidationError(
+          "a directory is specified more than once in: \(directories.joined(separator: " "))")
       }
     }
   }
@@ -51,7 +52,7 @@ struct RecoverCommand: ParsableCommand {
 
   struct Apply: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Rewrite the data directories as a new cluster epoch.",
+      abstract: "Rewrite the data directories for a new recovery epoch.",
       discussion: """
         Nothing is deleted: the previous contents of each directory are moved to its \
         before-epoch-N subdirectory. The command is safe to interrupt and rerun. Afterwards, start \
@@ -65,7 +66,7 @@ struct RecoverCommand: ParsableCommand {
     @OptionGroup var subject: Subject
     @Option(
       help: ArgumentHelp(
-        "IDs of the nodes to keep as members. Default: all the given directories' nodes.",
+        "IDs of the nodes to keep as members. Default: all specified nodes.",
         valueName: "id,…"))
     var keepNode: String?
     @Flag(help: "Do not ask for confirmation.")
@@ -82,7 +83,7 @@ struct RecoverCommand: ParsableCommand {
       switch try PreparedEpoch.decide(places) {
       case .finish(let directories):
         try directories.forEach(RecoveryApplication.finish)
-        try printer.line("finished what an earlier apply began in \(directories.count) directories")
+        try printer.line("completed an interrupted recovery in \(directories.count) directories")
       case .anew:
         let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
         let state = try ReplayedState(plan)
@@ -93,20 +94,21 @@ struct RecoverCommand: ParsableCommand {
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
         try application.run()
         let voters = application.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
-        try printer.line("wrote epoch \(plan.nextCluster.epoch); its voters: \(voters)")
-        try printer.line("revisions  continue after \(application.state.revision.number)")
+        try printer.line("created recovery epoch \(plan.nextCluster.epoch) with voters \(voters)")
+        try printer.line(
+          "revision   new writes continue after revision \(application.state.revision.number)")
       }
       try printer.line(
-        "next       start these nodes; wipe the others and add them: kvctl member add")
+        "next       start these nodes; wipe the others and re-add them with kvctl member add")
       try printer.flush()
     }
 
     private func refuseNeedless(_ plan: RecoveryPlan) throws(CommandFailure) {
       guard plan.hasQuorum, !despiteQuorum else { return }
       throw CommandFailure(
-        "these disks are a majority of the voters: start their nodes instead, which loses "
-          + "nothing. If their addresses changed, see kvctl recover address; to recover anyway, "
-          + "pass --despite-quorum; nothing was changed")
+        "these directories form a quorum, so no recovery is needed; start their nodes "
+          + "instead, and no data is lost. If their addresses changed, see kvctl recover "
+          + "address; to recover anyway, pass --despite-quorum; nothing was changed")
     }
   }
 }
@@ -121,6 +123,6 @@ extension Terminal {
         status: .usage)
     }
     let start = question.map { $0 + " " } ?? ""
-    try ask("\n\(start)This begins epoch \(epoch).", toType: "\(epoch)")
+    try ask("\n\(start)This starts recovery epoch \(epoch).", toType: "\(epoch)")
   }
 }

@@ -41,27 +41,28 @@ struct RestoreCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard file == nil || prefix == nil else {
-      throw ValidationError("Give --file or --prefix, not both.")
+      throw ValidationError("Specify --file or --prefix, not both.")
     }
     guard prefix != nil || !(all || dryRun) else {
       throw ValidationError("--all and --dry-run need --prefix.")
     }
     guard all || dryRun || prefix?.bytes.isEmpty != true else {
-      throw ValidationError("That is every key of the cluster: add --all to restore them all.")
+      throw ValidationError("An empty prefix matches every key; add --all to restore them all.")
     }
   }
 
   func run() async throws {
     let destination = try file.map { path throws(CommandFailure) in try Destination(path) }
     if let destination, let path = destination.path, FileKind.of(path) != .nothing {
-      throw CommandFailure("\(destination.name) exists: name a new file", status: .usage)
+      throw CommandFailure("\(destination.name) already exists; specify a new file", status: .usage)
     }
     guard let destination else { return try await checkOrPutBack() }
     let (target, summary) = try await write(to: destination)
     _ = try target.finish()
     let name = destination.path == nil ? "FILE" : destination.name
     try destination.report([
-      summary, "saved; next: kvctl snapshot restore \(name) --data DIR --members …",
+      summary,
+      "snapshot saved; to restore it, run kvctl snapshot restore \(name) --data DIR --members …",
     ])
   }
 
@@ -71,7 +72,8 @@ struct RestoreCommand: AsyncParsableCommand {
     if let prefix {
       lines.append(try await putBack(.prefix(prefix.bytes), from: store))
     } else {
-      lines.append("nothing was changed: --file saves this state, --prefix restores keys")
+      lines.append(
+        "nothing was changed; use --file to save this state, or --prefix to restore keys")
     }
     if !dryRun { try Printer.print(lines) }
   }

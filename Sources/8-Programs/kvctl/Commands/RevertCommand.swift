@@ -33,10 +33,10 @@ struct RevertCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard (at == nil) != (revision == nil) else {
-      throw ValidationError("Give --at TIME or --revision NUMBER.")
+      throw ValidationError("Specify --at TIME or --revision NUMBER.")
     }
     guard all || dryRun || !prefix.bytes.isEmpty else {
-      throw ValidationError("That is every key of the cluster: add --all to revert them all.")
+      throw ValidationError("An empty prefix matches every key; add --all to revert them all.")
     }
   }
 

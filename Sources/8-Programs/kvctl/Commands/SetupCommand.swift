@@ -38,14 +38,14 @@ struct SetupCommand: AsyncParsableCommand {
   var join: String?
   @Flag(help: "With --join: stay a learner (non-voting replica).")
   var learner = false
-  @Flag(help: "With --join: move aside the data of another epoch, cluster or removed member.")
+  @Flag(help: "With --join: move aside data of a removed member, other cluster or recovery epoch.")
   var reset = false
   @Option(
     help: ArgumentHelp(
       "Virtual IP (VIP) that follows the leader: an unused address in this subnet, or none.",
       valueName: "address"))
   var vip: String?
-  @Flag(help: "With --join: vote, but neither lead nor hold addresses.") var witness = false
+  @Flag(help: "With --join: vote, but never become leader or hold a VIP.") var witness = false
   @Option(
     help: ArgumentHelp(
       "Networks for service addresses and backends, or none. Default: this host's subnet.",
@@ -100,7 +100,7 @@ struct SetupCommand: AsyncParsableCommand {
         "--unit must be a name such as haproxy.service."
       ),
       (at == nil || restore != nil, "--at needs --restore."),
-      (!plain || ca == nil, "--plain and --ca exclude each other."),
+      (!plain || ca == nil, "--plain and --ca are mutually exclusive."),
     ]
     if let broken = rules.first(where: { !$0.0 }) { throw ValidationError(broken.1) }
   }
@@ -121,7 +121,8 @@ struct SetupCommand: AsyncParsableCommand {
     }
     let token = JoinToken(join)
     guard token != nil || !join.contains("/") || Endpoint(join) != nil else {
-      throw CommandFailure("the join token is incomplete: paste the whole line", status: .usage)
+      throw CommandFailure(
+        "the join token is incomplete; copy and paste the entire token", status: .usage)
     }
     let member = Endpoint(token?.place ?? join) ?? Endpoint(host: join, port: 7379)
     let own = if let host { host } else { try await OwnAddress.toward(member) }
@@ -139,7 +140,8 @@ struct SetupCommand: AsyncParsableCommand {
     try Printer.print(MemberArrival.sentence(joined.node, reached: joined.standing))
     if joined.voters == 2 { Terminal.complain(StatusScreen.twoVoters) }
     for node in joined.unreachable.map(\.number) {
-      Terminal.complain("node \(node) does not respond; if it is gone: kvctl member remove \(node)")
+      Terminal.complain(
+        "node \(node) does not respond; if it is permanently lost, run kvctl member remove \(node)")
     }
   }
 
@@ -161,12 +163,12 @@ struct SetupCommand: AsyncParsableCommand {
     if let existing = setup.existing {
       guard restore == nil else {
         throw CommandFailure(
-          "\(existing.data) has data: stop the service and move it away before you restore; "
-            + "nothing was changed")
+          "\(existing.data) already contains data; stop the service and move the data away "
+            + "before you restore; nothing was changed")
       }
       try await setup.start(existing.id)
       return try Printer.print(
-        "this machine is already node \(existing.id); to add machines: kvctl member token")
+        "this machine is already node \(existing.id); to add machines, run kvctl member token")
     }
     let client = Endpoint(host: host, port: clientPort)
     let authority = try plain ? nil : ca.map(Self.authority) ?? .made()
@@ -184,8 +186,12 @@ struct SetupCommand: AsyncParsableCommand {
     var lines =
       restoration.map { summary(of: $0.state, folder) }
       ?? ["this machine is node 1 of a new cluster"] + RootPassword(in: setup.directory).hint
-    lines += ["on the next machines:"] + entries.map { "  kvctl setup --join \($0)" }
-    if !plain { lines.append("each works once, within an hour; kvctl member token makes more") }
+    lines +=
+      ["run one of these on each additional machine:"]
+      + entries.map { "  kvctl setup --join \($0)" }
+    if !plain {
+      lines.append("each token is valid once, for one hour; to create more, run kvctl member token")
+    }
     try Printer.print(lines)
   }
 
@@ -203,8 +209,8 @@ struct SetupCommand: AsyncParsableCommand {
       "this machine is node 1 of the restored cluster: "
         + "\(Figures.counted(state.statistics.keys, "key")), as of \(state.appliedTime.utc)",
       state.asksWhoCalls
-        ? "users and passwords are as they were; kvctl user passwd root sets a new one"
-        : "authentication is disabled, as it was; see kvctl auth enable",
+        ? "users and passwords were restored; to change root's, run kvctl user passwd root"
+        : "authentication is disabled, as in the backup; to enable it, run kvctl auth enable",
     ]
     if !plain, ca == nil { lines.append("clients need the new CA, \(folder.authorityFile)") }
     return lines + [""]

@@ -6,7 +6,7 @@ internal import RaftTypes
 struct SiteCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "site",
-    abstract: "Move the cluster to a second site, planned or after a disaster.",
+    abstract: "Switch over or fail over to a second site.",
     discussion: """
       A second site consists of learners (kvctl setup --join TOKEN --learner). See \
       docs/guides/SECOND-SITE.md.
@@ -36,8 +36,8 @@ struct SiteCommand: AsyncParsableCommand {
       let nodes = try SiteCommand.nodes(voters)
       guard nodes.count >= 3 || force else {
         throw CommandFailure(
-          "fewer than three voters tolerate no failure: name all of the site's nodes, as in 4,5,6, "
-            + "or pass --force", status: .usage)
+          "fewer than three voters tolerate no failure; specify all of the site's nodes, as "
+            + "in 4,5,6, or pass --force", status: .usage)
       }
       Interruption.watch()
       try await MembershipPlan.voters(nodes)
@@ -48,12 +48,12 @@ struct SiteCommand: AsyncParsableCommand {
 
   struct Promote: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Continue from the surviving nodes after the voters' site is lost.",
+      abstract: "Fail over to the surviving nodes after the primary site is lost.",
       discussion: """
         Run this as root on one survivor, while all survivors are running. The lost site must be \
-        stopped and stay stopped: nothing else keeps it from serving too. The command compares the \
-        survivors' logs, shows the last write, begins a new epoch, and prints the command for the \
-        other survivors.
+        stopped and stay stopped: it is not fenced, and would cause a split brain. The command \
+        compares the survivors' logs, shows the last write, starts a new recovery epoch, and \
+        prints the command for the other survivors.
 
         Examples:
           kvctl site promote 4,5,6
@@ -68,7 +68,8 @@ struct SiteCommand: AsyncParsableCommand {
       let local = try LocalNode.all(in: place.ofMember)
       guard let node = local.first(where: { named.contains(NodeID($0.id)) }) ?? local.first else {
         throw CommandFailure(
-          "\(place.ofMember) holds no node: run this on a survivor's machine", status: .usage)
+          "no node data in \(place.ofMember); run this on a surviving machine, or specify "
+            + "the data directory with --data", status: .usage)
       }
       let promotion = try await SitePromotion(node, survivors: named)
       try Printer.print(promotion.summary)

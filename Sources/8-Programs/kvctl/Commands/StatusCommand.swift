@@ -7,7 +7,7 @@ struct StatusCommand: AsyncParsableCommand {
     commandName: "status", abstract: "Show the status of the cluster and its nodes.",
     discussion: """
       Queries every endpoint and combines the responses. -o json prints the response of GET \
-      /v1/cluster from the best-informed node. Exits with 4 if the cluster has no leader.
+      /v1/cluster from the most up-to-date node. Exits with 4 if the cluster has no leader.
 
       Examples:
         kvctl status

@@ -28,7 +28,7 @@ struct VipDoctor: AsyncParsableCommand {
     let report = HostReport(for: address, on: interface)
     try Printer.print(as: output.format, json: report.json, report.lines)
     guard report.tier != .none else {
-      throw CommandFailure("\(address) cannot be held on \(interface)")
+      throw CommandFailure("this host cannot hold the VIP \(address) on interface \(interface)")
     }
   }
 }

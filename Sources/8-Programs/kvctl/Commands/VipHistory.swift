@@ -8,8 +8,8 @@ struct VipHistory: AsyncParsableCommand {
     commandName: "history", abstract: "Show past VIP holders and failover gaps.",
     discussion: """
       The history comes from the Raft log, so it is the same on every node and uses the leaders' \
-      timestamps. It includes everything committed before the request. GAP is the time from one \
-      holder's last reported moment to the next holder's first.
+      timestamps. It includes everything committed before the request. GAP is the time between the \
+      last report of one holder and the first report of the next.
 
       Examples:
         kvctl vip history
@@ -24,7 +24,8 @@ struct VipHistory: AsyncParsableCommand {
     guard let leader = view.status.leader,
       let endpoint = await view.endpoint(of: leader, within: patience)
     else {
-      throw CommandFailure("no leader is known: see kvctl status", status: .unavailable)
+      throw CommandFailure(
+        "the cluster has no known leader; check kvctl status", status: .unavailable)
     }
     let client = Dialing.client(endpoint, within: connection.timeout.duration)
     defer { client.close() }

@@ -29,7 +29,7 @@ struct VipObserve: AsyncParsableCommand {
 
   func validate() throws {
     guard (1...1_000_000).contains(seconds ?? 1) else {
-      throw ValidationError("--seconds takes 1 to 1000000.")
+      throw ValidationError("--seconds must be between 1 and 1000000.")
     }
   }
 
@@ -53,7 +53,8 @@ struct VipObserve: AsyncParsableCommand {
     }
     try printer.flush()
     guard observer.record.overlaps == 0 else {
-      throw CommandFailure("two holders were seen \(observer.record.overlaps) times")
+      throw CommandFailure(
+        "two hosts held the VIP at the same time (\(observer.record.overlaps) times)")
     }
   }
 
@@ -71,7 +72,7 @@ struct VipObserve: AsyncParsableCommand {
       connection.resolved(), timeout: min(connection.timeout.duration, .milliseconds(1500)))
     let host = view.status.vip.flatMap { IPAddress.host(of: $0.address) }
     guard let host else {
-      throw CommandFailure("the cluster has no VIP: give --address", status: .usage)
+      throw CommandFailure("the cluster has no VIP; specify --address", status: .usage)
     }
     return host
   }

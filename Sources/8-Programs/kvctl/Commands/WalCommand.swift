@@ -17,14 +17,16 @@ struct WalCommand: ParsableCommand {
     func inspect(_ visit: (LogFinding) -> Void) throws(CommandFailure) {
       if let holder = try LocalCluster.holder(of: directory) {
         Terminal.complain(
-          "\(directory) is in use by \(holder): what it is writing now may look torn")
+          "\(directory) is in use by \(holder); a write in progress may be reported as torn")
       }
       let files = PosixFileSystem(root: directory, access: .readOnly)
       do throws(LogFault) {
         try LogInspection(files).run(visit)
       } catch {
         if case .file(.notFound) = error {
-          throw CommandFailure("\(directory) is not a node's data directory: give DIR/nK")
+          throw CommandFailure(
+            "\(directory) is not a node's data directory; specify a directory such as "
+              + "/var/lib/quoin/n1")
         }
         throw CommandFailure("\(directory): \(error)")
       }
@@ -81,9 +83,10 @@ struct WalCommand: ParsableCommand {
       try Printer.print(as: output.format, json: summary.document, summary.lines)
       guard summary.troubles.isEmpty else {
         throw CommandFailure(
-          "\(subject.directory): \(summary.troubles.count) problems. Faulty records are repaired "
-            + "from the other nodes when the node runs. For other damage, empty the directory "
-            + "and start the node; it is resynchronized if the others have a quorum")
+          "\(subject.directory): \(summary.troubles.count) problems found. Corrupt records "
+            + "are repaired from the other nodes when the node runs. For any other problem, "
+            + "empty the directory and start the node; it is resynchronized if the others have a "
+            + "quorum")
       }
     }
   }

@@ -36,7 +36,7 @@ struct WatchCommand: AsyncParsableCommand {
   var command: [String] = []
 
   func validate() throws {
-    guard from != 0 else { throw ValidationError("Revisions begin with 1.") }
+    guard from != 0 else { throw ValidationError("--from must be at least 1.") }
     guard prefix || !key.bytes.isEmpty else {
       throw ValidationError("The key is empty. To watch all keys, use --prefix \"\".")
     }

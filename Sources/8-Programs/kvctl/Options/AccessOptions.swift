@@ -34,7 +34,7 @@ struct AccessOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp(
-      "Saved cluster to use. Default: $QUOIN_CONTEXT, then that of the last kvctl login URL.",
+      "Saved cluster to use. Default: $QUOIN_CONTEXT, then the current context.",
       valueName: "name"))
   var context: String?
 

@@ -81,7 +81,8 @@ struct ConnectionOptions: ParsableArguments {
   func configuration() throws(CommandFailure) -> ClientConfiguration {
     var configuration = ClientConfiguration(toward: try resolved(), deadline: timeout.duration)
     configuration.onOutage = { error in
-      Terminal.complain(error.map { "retrying: \($0.message)" } ?? "the cluster responds again")
+      Terminal.complain(
+        error.map { "retrying: \($0.message)" } ?? "the cluster is responding again")
     }
     return configuration
   }

@@ -18,11 +18,14 @@ struct PointInTime: CustomStringConvertible, Sendable {
     guard let seconds = Self.ago(plain).map({ now - $0 }) ?? Self.date(plain, now: now),
       seconds >= 0
     else {
-      throw ValidationError("write '10 minutes ago', 14:05, or '2026-12-01 14:05', with Z for UTC")
+      throw ValidationError(
+        "specify a time such as '10 minutes ago', 14:05, or '2026-12-01 14:05', with Z for UTC")
     }
     guard seconds <= now else {
       let example = LogTime(milliseconds: UInt64(max(0, now - 86_400)) * 1000).utc.prefix(10)
-      throw ValidationError("that time is in the future; for another day write '\(example) 14:05'")
+      throw ValidationError(
+        "that time is in the future; for an earlier day, include the date, as in '\(example) "
+          + "14:05'")
     }
     time = LogTime(milliseconds: UInt64(seconds) * 1000)
   }

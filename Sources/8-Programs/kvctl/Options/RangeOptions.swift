@@ -12,7 +12,9 @@ struct RangeOptions: ParsableArguments {
   /// - Parameter prefix: as given on the command line; nil: none.
   func range(prefix: KeyText?) throws -> KeyRange? {
     guard start != nil || end != nil else { return prefix.map { KeyRange.prefix($0.bytes) } }
-    guard prefix == nil else { throw ValidationError("Give a prefix, or --start and --end.") }
+    guard prefix == nil else {
+      throw ValidationError("Specify either a prefix or --start and --end.")
+    }
     return KeyRange(start: start?.bytes ?? [], end: end.map { .before($0.bytes) } ?? .unbounded)
   }
 }

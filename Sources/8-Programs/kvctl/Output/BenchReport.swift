@@ -40,8 +40,8 @@ struct BenchReport {
       "longest time without a response: \(Figures.latency(tally.longestPause)), until "
       + "\(Figures.seconds(Double(tally.longestPauseEnd) / 1e9))"
     let machine =
-      "this machine paused for up to \(Figures.latency(tally.longestMachinePause)); without that: "
-      + "\(Figures.latency(tally.longestOwnPause))"
+      "this machine paused for up to \(Figures.latency(tally.longestMachinePause)); longest "
+      + "wait excluding those pauses: \(Figures.latency(tally.longestOwnPause))"
     return [pause, machine] + counts
   }
 
@@ -51,7 +51,7 @@ struct BenchReport {
       (tally.busy, "requests were throttled (429)"),
       (tally.refused, "requests were rejected" + (tally.refusal.map { ": \($0)" } ?? "")),
       (tally.lost, "requests were lost"),
-      (tally.notSent, "requests were due and could not be sent: every connection was busy"),
+      (tally.notSent, "scheduled requests were not sent: every connection was busy"),
     ].filter { $0.0 > 0 }.map { "\(Figures.grouped($0.0)) \($0.1)" }
   }
 

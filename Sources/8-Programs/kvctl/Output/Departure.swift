@@ -43,7 +43,7 @@ enum Departure {
       complain("\(error.code.rawValue): \(error.message)")
       exit(Status(error).rawValue)
     case let failure as ExchangeFailure:
-      complain("\(failure); check that the cluster runs (kvctl status)")
+      complain("\(failure); check that the cluster is running (kvctl status)")
       exit(Status.unavailable.rawValue)
     case let fault as OutputFault:
       // The reader closed the pipe, which is no failure.

@@ -18,6 +18,7 @@ enum Executable {
     for folder in folders where access("\(folder)/\(name)", X_OK) == 0 {
       return "\(folder)/\(name)"
     }
-    throw CommandFailure("\(name) is neither beside kvctl nor in PATH: name it with --\(name)")
+    throw CommandFailure(
+      "\(name) not found in kvctl's directory or in PATH; specify its path with --\(name)")
   }
 }

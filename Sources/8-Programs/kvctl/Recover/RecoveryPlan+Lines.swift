@@ -11,9 +11,9 @@ extension RecoveryPlan {
   ///
   /// - Parameter withNext: whether it says what to do.
   func lines(_ state: ReplayedState, withNext: Bool = true) -> [String] {
-    let joint = membership.isJoint ? ", in a change of membership" : ""
+    let joint = membership.isJoint ? ", membership change in progress" : ""
     var lines = [
-      "cluster \(String(cluster.number, radix: 16)), epoch \(cluster.epoch); voters "
+      "cluster \(String(cluster.number, radix: 16)), recovery epoch \(cluster.epoch); voters "
         + Self.list(membership.voters) + joint,
       "",
     ]
@@ -28,15 +28,15 @@ extension RecoveryPlan {
         + Self.words(copies[best].last),
       "kept       everything up to \(Self.words(kept)), written \(keptTime.utc):",
       "           \(Figures.counted(store.statistics.keys, "key")) at revision "
-        + "\(store.revision.number), state \(Figures.hash(store.stateHash))",
+        + "\(store.revision.number), state hash \(Figures.hash(store.stateHash))",
     ]
     lines += fillLines
     let rest = Figures.grouped(kept.index.distance(from: proven))
     lines.append(
       proven == .zero
-        ? "proven     no snapshot shows what was committed: all entries are kept"
-        : "proven     entries up to \(proven.number) were committed: a snapshot holds them; the "
-          + "\(rest) after it are kept, acknowledged or not")
+        ? "committed  unknown, because there is no snapshot; all entries are kept"
+        : "committed  entries up to \(proven.number) (in a snapshot); the \(rest) later "
+          + "entries are also kept, even if never acknowledged")
     lines += lossLines + addressLines
     return withNext ? lines + [""] + nextLines : lines
   }
@@ -52,16 +52,16 @@ extension RecoveryPlan {
     }
     guard !hasQuorum else {
       return [
-        "next       these disks are a majority: no recovery is needed, start their nodes",
+        "next       these directories form a quorum: no recovery is needed, start their nodes",
         "           their peer addresses: \(places.joined(separator: ", "));",
-        "           if their machines have other addresses now: kvctl recover address",
+        "           if their addresses have changed, run kvctl recover address",
       ]
     }
     return [
-      "next       if the other machines only changed addresses, nothing is lost: kvctl recover "
-        + "address",
-      "           if they are gone for good: kvctl recover apply "
-        + "\(copies.map(\.directory).joined(separator: " ")) writes epoch \(nextCluster.epoch)",
+      "next       if the other machines only changed addresses, nothing is lost; run kvctl "
+        + "recover address",
+      "           if they are permanently lost, start recovery epoch \(nextCluster.epoch) "
+        + "with: kvctl recover apply \(copies.map(\.directory).joined(separator: " "))",
     ]
   }
 
@@ -88,7 +88,7 @@ extension RecoveryPlan {
       table.add([
         copy.directory, "\(copy.node.number)",
         contents.ballot.map { "\($0.term.number)" } ?? "lost",
-        log + (contents.isLogCut ? ", cut" : ""), "\(copy.last.term.number)", snapshot ?? "-",
+        log + (contents.isLogCut ? ", truncated" : ""), "\(copy.last.term.number)", snapshot ?? "-",
         "\(copy.faulty.count)",
       ])
     }
@@ -99,7 +99,7 @@ extension RecoveryPlan {
     var sources: [Int: Int] = [:]
     for fill in fills { sources[fill.copy, default: 0] += 1 }
     return sources.sorted { $0.key < $1.key }.map { copy, count in
-      "repaired   \(count) damaged entries, from \(copies[copy].directory)"
+      "repaired   \(count) corrupt entries, using \(copies[copy].directory)"
     }
   }
 
@@ -109,19 +109,19 @@ extension RecoveryPlan {
       let count = copies[best].last.index.distance(from: hole.index) + 1
       lines.append(
         Terminal.styled(
-          "lost       \(Figures.grouped(count)) entries from \(Self.words(hole)) on: no directory "
-            + "here has that entry undamaged", .red))
+          "lost       \(Figures.grouped(count)) entries starting at \(Self.words(hole)): no "
+            + "directory has an intact copy of that entry", .red))
     }
     if mayLoseMore {
       lines.append(
         Terminal.styled(
-          "at risk    writes acknowledged after entry \(kept.index.number): possibly everything "
-            + "since \(keptTime.utc); nodes \(Self.list(lostVoters)) were a majority without "
-            + "these disks", .yellow))
+          "at risk    writes acknowledged after entry \(kept.index.number): possibly "
+            + "everything since \(keptTime.utc); nodes \(Self.list(lostVoters)) could form a "
+            + "quorum without these nodes", .yellow))
     } else if hole == nil {
       lines.append(
         Terminal.styled(
-          "lost       nothing that was acknowledged: every majority had one of these disks", .green)
+          "lost       nothing that was acknowledged: every quorum had one of these nodes", .green)
       )
     }
     return lines

@@ -24,7 +24,7 @@ struct AuthCommand: AsyncParsableCommand {
       if output.format == .json {
         try printer.line(document)
       } else {
-        let name = status.user.map { "; you are \($0)" } ?? ""
+        let name = status.user.map { "; logged in as \($0)" } ?? ""
         try printer.line(
           status.isEnabled ? "authentication is enabled\(name)" : "authentication is disabled")
       }

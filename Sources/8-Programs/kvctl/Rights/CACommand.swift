@@ -23,7 +23,8 @@ struct CACommand: AsyncParsableCommand {
     func run() throws {
       let folder = try LocalNode.withAuthority(in: place.ofMember).folder
       let pending =
-        try folder.rotation() == nil ? [] : ["a rotation was begun here: kvctl ca rotate --finish"]
+        try folder.rotation() == nil
+        ? [] : ["a rotation is in progress; to complete it, run kvctl ca rotate --finish"]
       let active = try folder.authority().map(TrustedAuthority.init)
       let lines = try folder.trustedAuthorities().flatMap { ca in
         let end = LogTime(milliseconds: UInt64(max(0, ca.end.timeIntervalSince1970)) * 1000)
@@ -40,7 +41,7 @@ struct CACommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Write the CA's certificate and private key to a new file.",
       discussion: """
-        With this file, kvctl setup --restore --ca makes a cluster that existing clients trust. \
+        With this file, kvctl setup --restore --ca creates a cluster that existing clients trust. \
         The key grants full control of the cluster: store it off-site, like a password.
 
         Examples:
@@ -58,7 +59,7 @@ struct CACommand: AsyncParsableCommand {
       }
       guard FileKind.of(file) == .nothing || force && FileKind.of(file) == .other else {
         throw CommandFailure(
-          "\(file) exists or is not a regular file: name a new file, or pass --force",
+          "\(file) exists or is not a regular file; specify a new file, or pass --force",
           status: .usage)
       }
       try SecretFile.write(authority.exportText, to: file, isSecret: true)
@@ -70,8 +71,8 @@ struct CACommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Replace the CA.",
       discussion: """
-        A planned rotation fails no request. The first run makes every member trust a new CA \
-        beside the old one. Give clients the updated CA file, then run --finish on the same \
+        A planned rotation causes no downtime. The first run makes every member trust a new CA in \
+        addition to the old one. Give clients the updated CA file, then run --finish on the same \
         machine.
 
         --compromised is for a stolen disk or key. There is no overlap: it restarts this node with \
@@ -86,7 +87,7 @@ struct CACommand: AsyncParsableCommand {
 
     @Argument(help: "With --compromised: the token that the first machine printed.")
     var token: String?
-    @Flag(help: "Complete the rotation that was begun on this machine.") var finish = false
+    @Flag(help: "Complete the rotation that was started on this machine.") var finish = false
     @Flag(help: "Stop trusting the old CA immediately.") var compromised = false
     @Flag(help: "Do not ask for confirmation.") var yes = false
     @OptionGroup var place: ClusterDirectory
@@ -105,13 +106,15 @@ struct CACommand: AsyncParsableCommand {
         let next = try await rotation.begin(abandoning: yes)
         return try Printer.print([
           "all members trust a second CA: \(try next.fingerprint)",
-          "give every client \(rotation.folder.authorityFile), which has both; then run here:",
+          "distribute \(rotation.folder.authorityFile) (both CAs) to every client, then run "
+            + "on this machine:",
           "  " + again,
         ])
       }
       guard let text = token else { return try await replace(rotation, then: again) }
       guard let token = JoinToken(text) else {
-        throw CommandFailure("the token is invalid: paste the whole line", status: .usage)
+        throw CommandFailure(
+          "the token is invalid; copy and paste the entire token", status: .usage)
       }
       try await rotation.follow(token)
       try Printer.print("this machine trusts only the new CA")
@@ -119,7 +122,7 @@ struct CACommand: AsyncParsableCommand {
 
     private func replace(_ rotation: CARotation, then finish: String) async throws {
       if !yes {
-        let warning = "Every client and member is cut off until it has the new CA."
+        let warning = "Every client and member is disconnected until it has the new CA."
         guard Terminal.canAsk else {
           throw CommandFailure("\(warning) Repeat with --yes; nothing was changed", status: .usage)
         }
@@ -133,13 +136,15 @@ struct CACommand: AsyncParsableCommand {
         ]
       }
       try Printer.print(
-        ["this machine trusts only the new CA"] + commands + ["then run here:", "  " + finish])
+        ["this machine trusts only the new CA"] + commands + [
+          "then run on this machine:", "  " + finish,
+        ])
     }
 
     private func complete(_ rotation: CARotation) async throws {
       guard let pending = try rotation.folder.rotation() else {
         throw CommandFailure(
-          "no rotation was begun on this machine: run --finish where you ran kvctl ca rotate")
+          "no CA rotation was started on this machine; run --finish where you ran kvctl ca rotate")
       }
       var lines = [
         "the old CA is no longer trusted; replace your off-site copy of it (kvctl ca export)"
@@ -148,7 +153,7 @@ struct CACommand: AsyncParsableCommand {
         let file = try await rotation.finishCompromised()
         lines +=
           file.map { ["root has a new password, in \($0); all login tokens are invalid"] } ?? []
-        lines.append("check kvctl user ls and kvctl member ls for entries that are not yours")
+        lines.append("check kvctl user ls and kvctl member ls for unknown users and members")
       } else {
         try await rotation.finish(pending.next)
       }

@@ -60,7 +60,8 @@ struct LoginCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard words.count == [url, user].count(where: { $0 != nil }) else {
-      throw ValidationError("Give a URL such as https://10.0.0.100, a user name, or one of each.")
+      throw ValidationError(
+        "Specify a URL such as https://10.0.0.100, a user name, or one of each.")
     }
     guard url != nil || fingerprint == nil else {
       throw ValidationError("--fingerprint needs a URL.")
@@ -104,7 +105,8 @@ struct LoginCommand: AsyncParsableCommand {
           + "repeat with --fingerprint", status: .usage)
     }
     try Terminal.ask(
-      "The CA's fingerprint is\n  \(fingerprint)\nIs it what kvctl ca show prints on a member?",
+      "The CA's fingerprint is\n  \(fingerprint)\nDoes it match the output of kvctl ca show "
+        + "on a member?",
       toType: "yes")
   }
 }
@@ -127,7 +129,8 @@ struct LogoutCommand: AsyncParsableCommand {
       context.name == ClusterContext.current
     else { return }
     Terminal.write(
-      "logged out; the current context is still \(context.name): kvctl context unset leaves it\n",
+      "logged out; the current context is still \(context.name); to deselect it, run kvctl "
+        + "context unset\n",
       to: .error)
   }
 }

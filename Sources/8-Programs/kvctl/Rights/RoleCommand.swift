@@ -107,8 +107,8 @@ struct RoleCommand: AsyncParsableCommand {
       try await connection.client().grantPermission(access, on: keys.range, toRole: name)
       if keys.range.end == .single, let last = keys.key.bytes.last, "*/".utf8.contains(last) {
         Terminal.complain(
-          "this permits one key only; for all keys that begin with a prefix, pass it without `*` "
-            + "and add --prefix")
+          "this grants access to one key only; for all keys that begin with a prefix, pass "
+            + "it without `*` and add --prefix")
       }
     }
   }
@@ -142,7 +142,7 @@ struct KeysOfRole: ParsableArguments {
 
   func validate() throws {
     guard !prefix || end == nil else {
-      throw ValidationError("--prefix and --end exclude each other.")
+      throw ValidationError("--prefix and --end are mutually exclusive.")
     }
   }
 

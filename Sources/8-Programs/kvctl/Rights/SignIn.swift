@@ -34,7 +34,7 @@ enum SignIn {
   /// From the file that the environment names, or from whoever sits at the terminal.
   static func password(of user: String) throws(CommandFailure) -> String {
     guard let file = Environment.current["QUOIN_PASSWORD_FILE"] else {
-      return try Terminal.askSecret("Password of \(user): ")
+      return try Terminal.askSecret("Password for \(user): ")
     }
     return try read(file)
   }
@@ -50,7 +50,7 @@ enum SignIn {
   /// A new password: from a file, or typed twice.
   static func newPassword(of user: String, _ file: String?) throws(CommandFailure) -> String {
     if let file { return try read(file) }
-    let first = try Terminal.askSecret("New password of \(user): ")
+    let first = try Terminal.askSecret("New password for \(user): ")
     guard !first.isEmpty else { throw CommandFailure("the password must not be empty") }
     guard Terminal.canAsk else { return first }
     guard try Terminal.askSecret("Repeat the password: ") == first else {
@@ -77,7 +77,7 @@ extension Terminal {
         write("\n", to: .error)
       }
     }
-    guard let line = readLine() else { throw CommandFailure("a password is needed") }
+    guard let line = readLine() else { throw CommandFailure("a password is required") }
     return line
   }
 }

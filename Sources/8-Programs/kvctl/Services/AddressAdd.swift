@@ -39,7 +39,7 @@ struct AddressAdd: AsyncParsableCommand {
 
 struct AddressSet: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "set", abstract: "Change single options of a service address.",
+    commandName: "set", abstract: "Change individual options of a service address.",
     discussion: """
       All other options stay as they are.
 
@@ -82,7 +82,10 @@ extension AddressDefinition {
       try Terminal.ask("\(address) exists. This replaces: \(lost).", toType: "yes")
     }
     try await storeAndWarn(in: client)
-    if !lost.isEmpty { Terminal.complain("replaced \(lost); `set` changes single options") }
+    if !lost.isEmpty {
+      Terminal.complain(
+        "replaced \(lost); to change individual options, use `set` instead of `add`")
+    }
   }
 
   func storeAndWarn(in client: KeyValueClient) async throws {

@@ -90,7 +90,7 @@ struct AddressCommand: AsyncParsableCommand {
       }
       guard isThere else {
         throw CommandFailure(
-          "\(address) is not on node \(to) yet: `kvctl address ls` shows why")
+          "\(address) is not on node \(to) yet; run `kvctl address ls` to see why")
       }
     }
   }
@@ -116,7 +116,7 @@ struct AddressHistoryCommand: AsyncParsableCommand {
     let found = list.addresses.filter { $0.address == name || $0.name == name }
     guard !found.isEmpty else {
       throw CommandFailure(
-        "there is no service address \(name): see kvctl address ls", status: .negative)
+        "service address \(name) not found; see kvctl address ls", status: .negative)
     }
     try Printer.print(ServiceAddressList.history(of: found).lines)
   }

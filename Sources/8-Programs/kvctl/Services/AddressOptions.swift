@@ -37,7 +37,7 @@ struct AddressOptions: ParsableArguments {
   var hookFailure: String?
   @Option(help: ArgumentHelp("Hook timeout. Default: 10s.", valueName: "time"))
   var hookTimeout: String?
-  @Option(help: ArgumentHelp("Run the hook with verify this often.", valueName: "time"))
+  @Option(help: ArgumentHelp("Interval for the hook's verify action.", valueName: "time"))
   var verifyInterval: String?
   @Option(help: ArgumentHelp("systemd unit to run on the holder.", valueName: "name"))
   var unit: String?

@@ -11,7 +11,7 @@ struct BalancerCommand: AsyncParsableCommand {
     abstract: "Balance TCP or UDP connections over backends, in the kernel.",
     discussion: """
       A balancer is a service address whose holder forwards one port. Established connections \
-      survive the holder's death. kvctl address moves and removes it. See \
+      survive a failure of the holder. Use kvctl address to move or remove a balancer. See \
       docs/guides/LOAD-BALANCING.md.
       """,
     subcommands: [List.self, Add.self, Set.self, Drain.self], defaultSubcommand: List.self)
@@ -44,7 +44,7 @@ struct BalancerCommand: AsyncParsableCommand {
     let found = try await client.serviceAddresses().addresses
       .filter { [$0.name, $0.address].contains(name) && $0.definition["port"] != nil }
     guard !found.isEmpty else {
-      throw CommandFailure("there is no balancer \(name): see kvctl balancer ls", status: .negative)
+      throw CommandFailure("balancer \(name) not found; see kvctl balancer ls", status: .negative)
     }
     for address in found {
       var definition = try AddressDefinition(address)
@@ -104,7 +104,8 @@ struct BalancerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Send no new connections to a backend.",
       discussion: """
-        Sets its weight to 0; its connections go on. kvctl balancer set gives it a weight again.
+        Sets its weight to 0; existing connections continue. To restore the weight, use kvctl \
+        balancer set.
 
         Examples:
           kvctl balancer drain web 10.0.0.11:8080
@@ -122,8 +123,8 @@ struct BalancerCommand: AsyncParsableCommand {
           all.contains(where: { $0.endpoint == wanted })
         else {
           throw CommandFailure(
-            "\(backend) is not among the configured backends of \(name); one that has registered "
-              + "drains by writing IP:PORT=0", status: .negative)
+            "\(backend) is not among the configured backends of \(name); to drain a "
+              + "self-registered backend, set its key's value to IP:PORT=0", status: .negative)
         }
         definition.set("backends", all.map { $0.endpoint == wanted ? "\(wanted)=0" : "\($0)" })
       }

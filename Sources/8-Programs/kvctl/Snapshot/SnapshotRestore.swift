@@ -12,8 +12,8 @@ struct SnapshotRestore: ParsableCommand {
       or copy them to their machines. With --node, creates DIR for one member and prints the \
       command for the others, which must use the same snapshot file.
 
-      By default, the restored cluster is the original in a later epoch, so it rejects the old \
-      members. Target directories must be empty or not exist.
+      By default, the restored cluster is the original in a later recovery epoch, so it rejects \
+      the old members. Target directories must be empty or not exist.
 
       Examples:
         kvctl snapshot restore backup.snap --data restored \\
@@ -37,7 +37,7 @@ struct SnapshotRestore: ParsableCommand {
     help: ArgumentHelp(
       "With --node: the ID printed by the first restore. Valid for one day.", valueName: "id"))
   var restoreId: String?
-  @Option(help: "Epoch of the restored cluster. Default: the snapshot's epoch plus one.")
+  @Option(help: "Recovery epoch of the restored cluster. Default: the snapshot's plus one.")
   var epoch: UInt64?
   @Flag(help: "Create a separate cluster that can run alongside the original.")
   var newCluster = false
@@ -49,7 +49,7 @@ struct SnapshotRestore: ParsableCommand {
 
   func validate() throws {
     guard epoch == nil || !newCluster else {
-      throw ValidationError("--epoch and --new-cluster exclude each other.")
+      throw ValidationError("--epoch and --new-cluster are mutually exclusive.")
     }
     guard restoreId == nil || node != nil else {
       throw ValidationError("--restore-id needs --node.")
@@ -72,21 +72,26 @@ struct SnapshotRestore: ParsableCommand {
     var printer = Printer()
     if let node = node?.number {
       try restoration.make(data, node: node)
-      try printer.line("made \(data): node \(node) of cluster \(plan.descriptor.cluster)")
+      try printer.line(
+        "restored data directory \(data) for node \(node) (cluster \(plan.descriptor.cluster))")
       let others = list.members.map(\.id).filter { $0 != node }
       if restoreId == nil, let other = others.first {
         try printer.line(
-          "next       on the machines of nodes \(others.map(String.init).joined(separator: ", ")), "
-            + "within a day and once each:")
+          "next       on the machines of nodes "
+            + "\(others.map(String.init).joined(separator: ", ")), run this once each, within a "
+            + "day:")
         try printer.line("           \(command(for: other, id, list))")
       }
     } else {
       try restoration.makeAll(in: data, list, virtualAddress: vip.flatMap { Endpoint($0) })
       let nodes = list.members.map { "n\($0.id)" }.joined(separator: ", ")
-      try printer.line("made \(data): \(nodes) of cluster \(plan.descriptor.cluster)")
-      try printer.line("next       kvctl cluster up --data \(data), or copy each to its machine")
+      try printer.line(
+        "restored data directories \(nodes) in \(data) (cluster \(plan.descriptor.cluster))")
+      try printer.line(
+        "next       run kvctl cluster up --data \(data), or copy each directory to its machine")
     }
-    try printer.line("revisions  continue after \(restoration.state.revision.number)")
+    try printer.line(
+      "revision   new writes continue after revision \(restoration.state.revision.number)")
     try printer.flush()
     guard restoration.state.asksWhoCalls else { return }
     let parent = node == nil ? data : try Paths.absolute(data + "/..")

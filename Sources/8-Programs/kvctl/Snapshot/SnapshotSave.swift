@@ -102,8 +102,8 @@ struct SnapshotSave: AsyncParsableCommand {
       let rate = UInt64(Double(saved.size) / max(0.001, seconds))
       let hash = Figures.hash(saved.descriptor.stateHash)
       return "saved revision \(saved.revision.number) (entry \(position.index.number) of term "
-        + "\(position.term.number), state \(hash)): \(Figures.bytes(UInt64(saved.size))) in "
-        + "\(Figures.seconds(seconds)), \(Figures.bytes(rate))/s"
+        + "\(position.term.number), state hash \(hash)): \(Figures.bytes(UInt64(saved.size))) "
+        + "in \(Figures.seconds(seconds)), \(Figures.bytes(rate))/s"
     case .json: return String(decoding: Self.document(saved), as: UTF8.self)
     }
   }

@@ -9,7 +9,7 @@ struct StatusScreen {
 
   static let twoVoters =
     "two voters tolerate no failure: add a third or a witness (kvctl setup --join TOKEN "
-    + "--witness), or before a shutdown run kvctl member demote NODE"
+    + "--witness), or, before shutting one down, run kvctl member demote NODE"
 
   var lines: [String] {
     [verdict, leaderLine, addressLine] + backupLines + learnerLines + levelLines + [""]
@@ -89,7 +89,10 @@ struct StatusScreen {
     let makers = reachable.filter { $0.makesBackups == true }.map { "\($0.id)" }
     guard makers.isEmpty else { return ["backups  on " + makers.joined(separator: ", ")] }
     guard reachable.allSatisfy({ $0.makesBackups != nil }) else { return [] }
-    return ["backups  " + Terminal.styled("none", .yellow) + "   no reachable node has backup.to"]
+    return [
+      "backups  " + Terminal.styled("none", .yellow)
+        + "   backup.to is not set on any reachable node"
+    ]
   }
 
   private var learnerLines: [String] {
@@ -108,8 +111,9 @@ struct StatusScreen {
     let behind = status.behindNewest.map { "\($0)" }.joined(separator: ", ")
     return [
       behind.isEmpty
-        ? "upgrade  ready for \(status.newestLevel): kvctl cluster upgrade"
-        : "upgrade  in progress: \(behind) not seen with the newer binary yet"
+        ? "upgrade  all nodes support feature level \(status.newestLevel.number); run kvctl "
+          + "cluster upgrade"
+        : "upgrade  in progress: \(behind) not yet seen running the new binary"
     ]
   }
 
@@ -148,8 +152,8 @@ struct StatusScreen {
       for other in alive[(place + 1)...]
       where node.appliedIndex == other.appliedIndex && node.stateHash != other.stateHash {
         let text =
-          "\(node.id) and \(other.id) differ at index \(node.appliedIndex.number): "
-          + "stop writing and compare them (kvctl wal verify)"
+          "\(node.id) and \(other.id) differ in state hash at index "
+          + "\(node.appliedIndex.number); stop writes, run kvctl wal verify"
         found.append(Terminal.styled(text, .red))
       }
     }
