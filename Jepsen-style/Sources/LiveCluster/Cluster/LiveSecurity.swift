@@ -18,19 +18,28 @@ struct LiveSecurity: Sendable {
   let authorityFile: String
   let encryption: ClientEncryption
 
-  /// Gives every node a certificate.
   /// - Parameter hosts: the addresses at which any node may be reached.
   init(
     _ nodes: [(id: NodeID, data: String)], hosts: [String], encryptsPeers: Bool, in folder: String
   ) throws(LiveFailure) {
+    let modes = EncryptionModes(clients: .on, members: encryptsPeers ? .on : .off)
+    let authorityText = try Self.issueCertificates(to: nodes, hosts: hosts, modes)
     authorityFile = folder + "/authority.pem"
+    try TextFile.write(authorityText, to: authorityFile)
+    encryption = ClientEncryption(authority: authorityText)
+  }
+
+  /// Gives every node a certificate of a new CA, and returns the CA's certificate.
+  static func issueCertificates(
+    to nodes: [(id: NodeID, data: String)], hosts: [String], _ modes: EncryptionModes
+  ) throws(LiveFailure) -> String {
     var authorityText = ""
     do {
       let (now, authority) = (Date(), try Authority(at: Date()))
       for (id, data) in nodes {
         let certificates = CertificateFolder(in: data)
         try certificates.write(authority, for: .node(id.number, since: 0), hosts: hosts, at: now)
-        try certificates.want(EncryptionModes(clients: .on, members: encryptsPeers ? .on : .off))
+        try certificates.want(modes)
         // For ten years, because the nemesis `date` would outrun an ordinary one.
         let own = try authority.issue(
           to: .node(id.number, since: 0), hosts: hosts, at: now, life: 3650 * 86_400)
@@ -41,8 +50,7 @@ struct LiveSecurity: Sendable {
     } catch {
       throw LiveFailure("cannot issue certificates: \(error)")
     }
-    try TextFile.write(authorityText, to: authorityFile)
-    encryption = ClientEncryption(authority: authorityText)
+    return authorityText
   }
 
   /// Creates the users, and enables authentication.

@@ -1,3 +1,5 @@
+internal import Certificates
+internal import ClientProtocol
 internal import Glibc
 internal import KeyValueClient
 internal import RaftTypes
@@ -65,6 +67,10 @@ package struct Lab: Sendable {
       try Folder.make(folder)
       try Folder.make(hookFolder)
       try ClusterFormat.write(plan.hosts.map(place), level: .newest)
+      // As in an installed cluster: TLS changes how peers learn of a dead node.
+      _ = try LiveSecurity.issueCertificates(
+        to: plan.hosts.map(place).map { ($0.id, $0.data) },
+        hosts: plan.hosts.map(LabPlan.privateAddress), EncryptionModes(clients: .off, members: .on))
       try LabSegment.build(plan)
       // Last: a lab without its plan is a torso, which the next command takes away.
       try TextFile.write(plan.text, to: folder + "/plan")
