@@ -127,7 +127,7 @@ struct FolderTests {
         Issue.record("\(notes)")
         return
       }
-      #expect(fault.description.contains("the key does not belong to the certificate"))
+      #expect(fault.description.contains("the key does not match the certificate"))
       #expect(certificates.refresh(since: nil, at: now).isEmpty, "said once")
       try write(next, certificate: false)
       #expect(certificates.refresh(since: nil, at: now) == [.reloaded])

@@ -37,7 +37,7 @@ struct HelloTests {
     #expect(throws: DecodingFault.inconsistent("no address")) {
       try GuardRequest(packet: packet([]))
     }
-    #expect(throws: DecodingFault.inconsistent("10.77.0.100 twice")) {
+    #expect(throws: DecodingFault.inconsistent("duplicate address 10.77.0.100")) {
       try GuardRequest(packet: packet([place, place]))
     }
     #expect(throws: DecodingFault.tooLong(length: 9, limit: 8)) {

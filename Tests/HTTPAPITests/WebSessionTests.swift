@@ -84,7 +84,7 @@ struct WebSessionTests {
       try #require(talk.node.asked.isEmpty)
       let response = try talk.response()
       #expect(response.status == 403 && response.member("error", "outcome") == outcome)
-      #expect(response.text.contains("1 sessions were ended") == !before.isEmpty)
+      #expect(response.text.contains("1 sessions were deleted") == !before.isEmpty)
     }
   }
 

@@ -228,7 +228,7 @@ extension KernelTests {
           } catch { return error as? NetworkFault }
         }
       }
-      #expect(fault == .refused(operation: "shut the gate", code: ENOENT))
+      #expect(fault == .refused(operation: "close the nftables fence", code: ENOENT))
     }
   }
 }

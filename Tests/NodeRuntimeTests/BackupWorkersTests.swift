@@ -150,7 +150,7 @@ final class BackupWorkersTests {
     try await run(2)
     try inflictRemoval()
     try await run(writes: 0)
-    #expect(workers.report.failure?.contains("is not there") == true)
+    #expect(workers.report.failure?.contains("does not exist") == true)
     mkdir(disk.root, 0o700)
     try await run(writes: 0)
     #expect(isRestorable && workers.report.failure == nil)

@@ -44,6 +44,6 @@ struct BackupCommandTests {
       finished.append(command.isFinished(version))
     }
     #expect(finished == [false, false, true])
-    #expect(command.abandon(version) == "/bin/false did not exit with 0")
+    #expect(command.abandon(version) == "/bin/false did not exit with status 0")
   }
 }

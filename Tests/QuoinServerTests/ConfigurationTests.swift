@@ -106,7 +106,7 @@ struct ConfigurationTests {
     "a value that cannot be used is named, with what was expected",
     arguments: [
       (["--node-id", "0"], "node.id: \"0\""), (["--node-id", "-1"], "node.id: \"-1\""),
-      (["--node-id", "x"], "a whole number from 1"),
+      (["--node-id", "x"], "a positive integer"),
       (["--listen-client", "127.0.0.1"], "listen.client: \"127.0.0.1\""),
       (["--listen-client", ":7381"], "expected host:port"),
       (["--listen-peer", "127.0.0.1:0"], "listen.peer"),
@@ -149,18 +149,19 @@ struct ConfigurationTests {
       ["--profile", "wan", "--profile", "wan"], ["--profile=wan", "--profile", "lan"],
       ["--node-user", "quoin", "--node-user", "quoin"],
     ] {
-      #expect(fault(Self.whole, flags).contains("is given twice"), "\(flags)")
+      #expect(fault(Self.whole, flags).contains("is specified more than once"), "\(flags)")
     }
     #expect(
-      fault(nil, ["--config", "a", "--config", "b"]).contains("--config is given twice"))
+      fault(nil, ["--config", "a", "--config", "b"]).contains(
+        "--config is specified more than once"))
   }
 
   @Test("a list where one value belongs is refused by name; the address may be one")
   func lists() throws {
     let listed = Self.whole.replacingOccurrences(of: "profile: wan", with: "profile: [wan]")
-    #expect(fault(listed).contains("profile is a list: give it one value"))
+    #expect(fault(listed).contains("profile must be a single value, not a list"))
     let user = Self.whole.replacingOccurrences(of: "  id: 7", with: "  id: 7\n  user: [a, b]")
-    #expect(fault(user).contains("node.user is a list"))
+    #expect(fault(user).contains("node.user must be a single value"))
     let one = Self.whole.replacingOccurrences(
       of: "address: \"127.0.0.100:7379\"", with: "address: [\"127.0.0.100:7379\"]")
     #expect(try load(one).virtualAddress.text == "127.0.0.100:7379")
@@ -181,7 +182,7 @@ struct ConfigurationTests {
   func loopbackNames() throws {
     let name = try #require(Endpoint("db1:7380"))
     let trap = try #require(Listening.loopbackHint(name, at: IPAddress("127.0.1.1")))
-    #expect(trap.contains("db1 is 127.0.1.1 on this machine"))
+    #expect(trap.contains("db1 resolves to 127.0.1.1 on this machine"))
     #expect(Listening.loopbackHint(name, at: IPAddress("10.0.0.1")) == nil)
     for text in ["127.0.1.1:7380", "localhost:7380", "[::1]:7380"] {
       let endpoint = try #require(Endpoint(text))

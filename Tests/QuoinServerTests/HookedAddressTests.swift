@@ -53,7 +53,7 @@ struct HookedAddressTests {
       Issue.record("not refused")
       return
     }
-    #expect(reason.contains("not done within the lease"))
+    #expect(reason.contains("did not finish before the lease expired"))
   }
 
   @Test("a hold that nobody renews is lost")
@@ -75,7 +75,7 @@ struct HookedAddressTests {
       Issue.record("answered \(String(describing: answer))")
       return
     }
-    #expect(reason.contains("(vip.command) is no program that this user may run"))
+    #expect(reason.contains("(vip.command) is missing or not executable by this user"))
     #expect(stage.runs.isEmpty)
   }
 }

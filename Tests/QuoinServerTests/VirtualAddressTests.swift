@@ -92,7 +92,7 @@ struct VirtualAddressTests {
       (["--vip-address", "fd77::1/64"], "/128: a single address"),
       (["--vip-address", "10.77.0.100:7379"], "such as 10.77.0.100/32"),
       (["--vip-address", "10.77.0.100,fd77::1/64"], "/128: a single address"),
-      (["--vip-address", "10.77.0.100,10.77.0.100"], "each address once"),
+      (["--vip-address", "10.77.0.100,10.77.0.100"], "without duplicate addresses"),
       (["--vip-address", "127.0.0.1/32"], "an address that other hosts can reach"),
       (["--vip-address", "224.0.0.18/32"], "an address that other hosts can reach"),
       (["--vip-address", "0.0.0.0/32"], "an address that other hosts can reach"),

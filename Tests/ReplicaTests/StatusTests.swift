@@ -127,7 +127,7 @@ struct StatusTests {
     var (trio, _, followers) = Trio.led()
     trio.step(followers[0], .addressObstacle("no guard"))
     let report = trio[followers[0]].replica.ownReport
-    #expect(report.status.remarks == ["could not hold the cluster's address: no guard"])
+    #expect(report.status.remarks == ["cannot hold the VIP: no guard"])
     #expect(try NodeReport(decoding: report.answer(to: NodeReport.questionWithBackups)) == report)
     #expect(try NodeReport(decoding: report.answer(to: [])).status.remarks.isEmpty)
   }

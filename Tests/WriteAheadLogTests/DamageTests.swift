@@ -187,7 +187,7 @@ struct DamageTests {
       throws: LogFault.damaged(
         Damage(
           path: "wal/2.log", offset: 0,
-          finding: "the segment is missing between its neighbours"))
+          finding: "a log segment is missing from the sequence"))
     ) { _ = try Sample.open(disk) }
   }
 

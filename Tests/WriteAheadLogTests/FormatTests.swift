@@ -95,7 +95,7 @@ struct FormatTests {
       throws: LogFault.damaged(
         Damage(
           path: "identity", offset: 0,
-          finding: "the file is missing, although the directory holds a node's data"))
+          finding: "the file is missing, but the directory contains other node data"))
     ) { _ = try Sample.open(disk) }
   }
 
@@ -115,7 +115,7 @@ struct FormatTests {
     disk.rot("identity", sector: 1)
     #expect(
       throws: LogFault.damaged(
-        Damage(path: "identity", offset: 0, finding: "both copies are damaged"))
+        Damage(path: "identity", offset: 0, finding: "both copies are corrupt"))
     ) { _ = try Sample.open(disk) }
   }
 

@@ -53,7 +53,7 @@ struct ClientCertificatesTests {
     }
     #expect(message(nil, certificate.path, nil).contains("add --key"))
     #expect(message(nil, nil, key.path).contains("add --cert"))
-    #expect(message(nil, certificate.path, key.path).contains("does not belong"))
+    #expect(message(nil, certificate.path, key.path).contains("does not match"))
     #expect(message(key.path, nil, nil).contains("is not PEM: check \(key.path)"))
     #expect(message("/no/such/file", nil, nil).contains("/no/such/file"))
     withExtendedLifetime((certificate, key)) {}

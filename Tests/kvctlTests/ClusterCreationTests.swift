@@ -132,7 +132,7 @@ struct ClusterCreationTests {
     let before = try findings(directory + "/n1")
     for node in ["/n2", "/n3"] { try wipe(directory + node) }
     let failure = #expect(throws: CommandFailure.self) { try creation(directory).run() }
-    #expect(failure?.message.contains("n1 hold data, n2, n3 none") == true)
+    #expect(failure?.message.contains("found data for n1 but not for n2, n3") == true)
     #expect(failure?.message.contains("restore") == true)
     #expect(try findings(directory + "/n1") == before)
     #expect(try LocalCluster.names(in: directory + "/n2").isEmpty)

@@ -66,7 +66,7 @@ struct WatchTests {
     try bench.hold(1, for: Sample.ms(300))
     #expect(
       try bench.keeper.notice(.interfaceGone("eth0"))
-        == [.lost(Term(1), .carrier), .unusable("the interface eth0 is gone")])
+        == [.lost(Term(1), .carrier), .unusable("the interface eth0 no longer exists")])
   }
 
   @Test("an address that somebody removes is put back and announced; the third time it is given up")
@@ -215,8 +215,11 @@ struct WelcomeTests {
   func protocolOrder() throws {
     let bench = try Bench(isGreeted: false)
     let early = try bench.keeper.receive(.claim(Term(1), until: .distantFuture))
-    #expect(early == [.unusable("a request came before the hello")])
+    #expect(early == [.unusable("protocol error: request received before the handshake")])
     _ = try bench.keeper.receive(.hello(Sample.hello()))
-    #expect(try bench.keeper.receive(.hello(Sample.hello())) == [.unusable("a second hello")])
+    #expect(
+      try bench.keeper.receive(.hello(Sample.hello())) == [
+        .unusable("protocol error: duplicate handshake")
+      ])
   }
 }

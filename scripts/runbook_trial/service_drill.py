@@ -36,8 +36,8 @@ class ServiceDrill:
         expect(run(f"kvctl address add {self._server.address} --nodes n1,n2,n9"), "node 9")
         options = "--group 10.0.0.82 --check http://127.0.0.1/ --hook absent"
         expect(run(f"kvctl address add 10.0.0.81/24 {options}"), "absent is missing")
-        rejected(self._witness, "kvctl address add 10.0.0.82", "one service address only")
-        rejected(self._witness, "kvctl address add 10.0.0.84 --unit haproxy", "address only")
+        rejected(self._witness, "kvctl address add 10.0.0.82", "only one service address")
+        rejected(self._witness, "kvctl address add 10.0.0.84 --unit haproxy", "only one service")
         rejected(self._witness, "kvctl address set 10.0.0.80 --stop-timeout 2s", "be changed")
         run("kvctl address set 10.0.0.81 --clear hook --failback 5s")
         self._wait_for("kvctl status", "10.0.0.81 is down on its holder")

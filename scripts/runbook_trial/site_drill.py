@@ -121,7 +121,7 @@ class SiteDrill:
     def _return(self) -> None:
         s4, n1 = self._second[0], self._first[0]
         n1.boot()
-        self._wait_for(n1, "it is in epoch 2")
+        self._wait_for(n1, "it is in recovery epoch 2")
         rejected(n1, s4.must("kvctl member token --node 1").strip() + " --learner", "--reset")
         used = s4.must("kvctl member token --node 1").strip()[:-8] + "A" * 8
         rejected(n1, f"{used} --learner --reset", "token")

@@ -23,10 +23,10 @@ extension JSONFault: CustomStringConvertible {
     case .truncated: "the JSON text ends too early"
     case .expected(let what, let at): "expected \(what) at byte \(at)"
     case .notUnicode(let at): "not UTF-8 at byte \(at)"
-    case .badEscape(let at): "a control character or unknown escape at byte \(at)"
+    case .badEscape(let at): "control character or invalid escape sequence at byte \(at)"
     case .outOfRange(let at): "the number at byte \(at) is out of range"
     case .tooDeep(let at): "nested too deeply at byte \(at)"
-    case .trailing(let at): "unexpected text after the document, at byte \(at)"
+    case .trailing(let at): "unexpected text after the JSON document at byte \(at)"
     }
   }
 }

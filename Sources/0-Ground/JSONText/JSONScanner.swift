@@ -59,7 +59,7 @@ public struct JSONScanner: Sendable {
   /// The name of the object's next member, whose value must be read or skipped next; nil at the
   /// object's end.
   public mutating func nextMember() throws(JSONFault) -> String? {
-    guard try advance(closing: UInt8(ascii: "}"), "a comma or the object's end") else { return nil }
+    guard try advance(closing: UInt8(ascii: "}"), "a comma or a closing brace") else { return nil }
     let name = try readString()
     try take(UInt8(ascii: ":"), "a colon")
     return name
@@ -67,7 +67,7 @@ public struct JSONScanner: Sendable {
 
   /// Whether the array has another element, which must be read or skipped next.
   public mutating func nextElement() throws(JSONFault) -> Bool {
-    try advance(closing: UInt8(ascii: "]"), "a comma or the array's end")
+    try advance(closing: UInt8(ascii: "]"), "a comma or a closing bracket")
   }
 
   /// The literal true or false.

@@ -52,7 +52,7 @@ public enum MembershipFormat {
     }
     guard
       let membership = Membership(checking: members, voters: voters, outgoing: outgoing)
-    else { throw .inconsistent("membership breaks its invariants") }
+    else { throw .inconsistent("invalid membership configuration") }
     return membership
   }
 

@@ -56,7 +56,9 @@ public struct AddressClaim: BinaryCoded, Hashable, Sendable {
     node = NodeID(try reader.readUInt64())
     tier = try AddressTier(from: &reader)
     linger = TimeSpan(nanoseconds: try reader.readUInt64())
-    guard linger <= Limits.linger else { throw .inconsistent("a claim that never ends") }
+    guard linger <= Limits.linger else {
+      throw .inconsistent("an address claim has no expiry time")
+    }
   }
 }
 
@@ -81,7 +83,7 @@ public enum AddressDeed: BinaryCoded, Hashable, Sendable {
     switch code {
     case 1: self = .held
     case 2: self = .released
-    default: throw .unknown("address deed", value: UInt64(code))
+    default: throw .unknown("address action", value: UInt64(code))
     }
   }
 }

@@ -7,11 +7,11 @@ extension ClientError {
         (.compacted, "that revision was compacted; the oldest kept is \(oldest.number)")
       case .futureRevision(let current):
         (.futureRevision, "that revision does not exist yet; the newest is \(current.number)")
-      case .duplicateKey: (.badRequest, "the transaction writes a key twice")
+      case .duplicateKey: (.badRequest, "the transaction writes the same key more than once")
       case .sessionExpired:
         (.sessionExpired, "the session is unknown or has expired; open a new one")
       case .staleSequence(let last):
-        (.badRequest, "the session has used sequence \(last) already; use a higher one")
+        (.badRequest, "this session has already used sequence number \(last); use a higher one")
       case .answerForgotten(let revision):
         (
           .badRequest,
@@ -19,14 +19,14 @@ extension ClientError {
             + "not kept"
         )
       case .tooManySessions(let limit):
-        (.overloaded, "there are \(limit) sessions already; try again when some have expired")
+        (.overloaded, "the limit of \(limit) sessions is reached; retry after some have expired")
       case .answerTooLong(let limit):
         (.tooLarge, "the response would exceed \(limit) bytes; use a smaller range or a limit")
       case .comparesTooMuch(let limit):
         (
           .tooLarge,
-          "the comparisons and reads of old revisions would look at more than \(limit) keys; use "
-            + "smaller ranges, or compare whether their mod_revision is less than one that you saw"
+          "the comparisons and reads of old revisions would scan more than \(limit) keys; "
+            + "use smaller ranges, or compare mod_revision against a known revision with 'less'"
         )
       case .leaseNotFound(let lease):
         (.leaseNotFound, "the lease \(lease.number) does not exist; grant one first")
@@ -42,18 +42,12 @@ extension ClientError {
       case .notANumber: (.notANumber, "the key's value is not an integer; nothing was added")
       case .numberTooLarge: (.notANumber, "the sum does not fit into 64 bits; nothing was added")
       case .keyReused:
-        (
-          .operationDiffers,
-          "this Idempotency-Key was used for another write; use a new one for each write"
-        )
+        (.operationDiffers, "this Idempotency-Key was used for another write; use a new one")
       case .settled:
-        (.settled, "this Idempotency-Key was settled as not applied; retry with a new one")
+        (.settled, "this Idempotency-Key was already marked as not applied; retry with a new one")
       case .tooManyOperations(let wait):
-        (
-          .overloaded,
-          "too many Idempotency-Keys are stored; the oldest expires in \(wait / 1000 + 1) s"
-        )
-      case .serviceNotFound: (.notFound, "there is no such address: see `kvctl address ls`")
+        (.overloaded, "too many Idempotency-Keys; the oldest expires in \(wait / 1000 + 1) s")
+      case .serviceNotFound: (.notFound, "no such service address; see `kvctl address ls`")
       case .serviceConflict: (.badRequest, Self.serviceConflict)
       case .tooManyServices(let limit):
         (.badRequest, "the limit of \(limit) service addresses is reached: remove one first")
@@ -67,7 +61,7 @@ extension ClientError {
       case .malformed:
         (
           .badRequest,
-          "this request, or its Idempotency-Key, needs a higher cluster level; run "
+          "this request, or its Idempotency-Key, needs a higher cluster feature level; run "
             + "`kvctl cluster upgrade` once every node runs the new version"
         )
       }
@@ -92,8 +86,8 @@ extension ClientError {
   }
 
   private static let serviceConflict =
-    "a grouped address or a unit belongs to one service address only, and its group, unit and stop "
-    + "timeout cannot be changed: remove the address first"
+    "a grouped address or a unit can belong to only one service address, and the group, unit "
+    + "and stop timeout cannot be changed; remove the service address and add it again"
 }
 
 extension StoreRefusal {

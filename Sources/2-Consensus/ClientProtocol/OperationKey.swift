@@ -92,14 +92,14 @@ extension OperationFate {
     let code = try reader.readUInt8()
     let number = try reader.readUInt64()
     guard code == 1 || number == 0 else {
-      throw .inconsistent("the fate of an operation that was not done has a revision")
+      throw .inconsistent("an operation that was not applied has a revision")
     }
     switch code {
     case 1: self = .applied(Revision(number))
     case 2: self = .notApplied
     case 3: self = .unknown
     case 4: self = .forgotten
-    default: throw .unknown("fate of an operation", value: UInt64(code))
+    default: throw .unknown("operation outcome", value: UInt64(code))
     }
   }
 }

@@ -99,7 +99,7 @@ extension StoreRefusal {
       self = .forbidden(right)
     case Code.rights:
       guard let fault = UInt8(exactly: number).flatMap({ RightsFault(rawValue: $0) }) else {
-        throw .unknown("fault of a change of rights", value: number)
+        throw .unknown("auth change error", value: number)
       }
       self = .rights(fault)
     case Code.serviceNotFound: self = .serviceNotFound

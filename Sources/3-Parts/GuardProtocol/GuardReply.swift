@@ -72,7 +72,7 @@ package enum GuardLoss: Hashable, Sendable {
 extension GuardRefusal: CustomStringConvertible {
   package var description: String {
     switch self {
-    case .staleTerm(let known): "term \(known.number) has already claimed the address"
+    case .staleTerm(let known): "the address was already claimed in term \(known.number)"
     case .late: "the lease had already expired"
     case .conflict(let host): "address conflict with \(host); remove the address from that host"
     case .unavailable(let reason): reason

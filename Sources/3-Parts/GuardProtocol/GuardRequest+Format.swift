@@ -113,7 +113,7 @@ extension GuardHello {
     for _ in 0..<count {
       let address = try IPAddress(from: &reader)
       guard !places.contains(where: { $0.address == address }) else {
-        throw .inconsistent("\(address) twice")
+        throw .inconsistent("duplicate address \(address)")
       }
       places.append(Place(address: address, interface: try reader.readInterface()))
     }

@@ -73,15 +73,15 @@ extension Handshake.Refusal: CustomStringConvertible {
     case .otherCluster(let cluster):
       "it belongs to another cluster (\(cluster)): check the peer addresses"
     case .otherEpoch(let cluster):
-      "it belongs to epoch \(cluster.epoch) of this cluster (epoch ID \(cluster.epochID)): the "
-        + "nodes of the epoch that was given up must be wiped and added again"
+      "it belongs to recovery epoch \(cluster.epoch) of this cluster (epoch ID "
+        + "\(cluster.epochID)); wipe the nodes of the abandoned recovery epoch and add them again"
     case .wrongNode(let node): "node \(node) listens at that address: check the peer addresses"
     case .duplicateNode(let node):
-      "two processes say they are node \(node): stop the one that runs on a copied disk or a "
-        + "cloned machine, and give it an id and an empty directory of its own"
+      "two processes use node ID \(node); stop the one on the copied disk or cloned machine, "
+        + "and give it its own ID and an empty data directory"
     case .unknownLevel(let levels):
-      "the cluster is on \(levels.lowerBound), which one of the two binaries does not support: "
-        + "upgrade the older node"
+      "the cluster is at feature \(levels.lowerBound), which one of the two binaries does "
+        + "not support: upgrade the older node"
     case .unknownMember(let node): "\(node) is not a member: it was removed or never added"
     case .replacedDisk(let disk):
       "the cluster expects disk \(disk) for this node ID; waiting for the leader to admit the new "

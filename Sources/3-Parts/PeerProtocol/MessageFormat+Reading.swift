@@ -77,11 +77,11 @@ extension MessageFormat {
     for _ in 0..<count {
       let entry = try EntryFormat.read(from: &reader)
       guard entry.index == last.index.next, entry.term >= last.term else {
-        throw .inconsistent("entry \(entry.position) follows \(last)")
+        throw .inconsistent("entry \(entry.position) is out of order after \(last)")
       }
       guard entry.index.number < Limits.number, entry.term.number < Limits.number,
         entry.logTime.milliseconds < Limits.number
-      else { throw .inconsistent("entry \(entry.position) is beyond every log") }
+      else { throw .inconsistent("the term or index of entry \(entry.position) is out of range") }
       last = entry.position
       entries.append(entry)
     }
@@ -102,7 +102,7 @@ extension MessageFormat {
     let isLoyal = signs & Sign.isLoyal != 0
     let loyalty = TimeSpan(nanoseconds: isLoyal ? try reader.readNumber() : 0)
     guard isLoyal == (loyalty > .zero) else {
-      throw .inconsistent("a promise for no time")
+      throw .inconsistent("the leader lease duration is zero")
     }
     return HeartbeatReply(
       round: round, mark: mark, applied: applied, needsState: needsState,
@@ -146,13 +146,18 @@ extension MessageFormat {
     let snapshot = try MembershipFormat.readSnapshot(from: &reader)
     let position = snapshot.position
     guard position.term.number < Limits.number, position.index.number < Limits.number else {
-      throw .inconsistent("snapshot \(position) is beyond every log")
+      throw .inconsistent("snapshot term or index is out of range: \(position)")
     }
     let offset = try reader.readNumber()
     let size = try reader.readNumber()
     let bytes = try reader.readRaw(reader.remaining)
     guard offset <= size, UInt64(bytes.count) <= size - offset else {
-      throw .inconsistent("\(bytes.count) bytes at \(offset) of a snapshot of \(size)")
+      throw .inconsistent(
+        """
+        a chunk of \(bytes.count) bytes at offset \(offset) does not fit a snapshot of \(size) \
+        bytes
+        """
+      )
     }
     return SnapshotChunk(snapshot: snapshot, offset: offset, size: size, bytes: bytes)
   }

@@ -29,8 +29,8 @@ extension PeerFault {
   package var cause: String {
     switch self {
     case .damagedHeader:
-      "invalid frame header; the sender uses TLS while this node does not, is a client that was "
-        + "given the peer port, or the network corrupts data"
+      "invalid frame header; possible causes: the sender uses TLS while this node does not, "
+        + "a client connected to the peer port, or the network corrupts data"
     case .unknownVersion, .unknownKind, .reservedBits:
       "unsupported frame; check that the nodes run compatible versions"
     case .oversized(let length, let limit):
@@ -39,7 +39,10 @@ extension PeerFault {
     case .malformed(let kind, let fault): "malformed \(kind) frame: \(fault)"
     case .unexpected(let kind): "unexpected \(kind) frame"
     case .misdirected(let from, let to):
-      "it carries a message from node \(from.number) to node \(to.number); check the peer addresses"
+      """
+      received a misdirected message from node \(from.number) to node \(to.number); check the \
+      peer addresses
+      """
     }
   }
 }

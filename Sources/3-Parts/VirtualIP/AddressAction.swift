@@ -37,9 +37,12 @@ extension AddressRefusal {
   package var sentence: String {
     switch self {
     case .busy:
-      "somebody on this host has it, or its last holder has not let go of it: see ss -ltnp"
+      "the address is in use on this host, or its previous holder has not released it; see ss -ltnp"
     case .conflict(let stranger):
-      "\(stranger) answers for it and is no member: find that machine, and take the address off it"
+      """
+      address conflict with \(stranger), which is not a cluster member; remove the address from \
+      that host
+      """
     case .unavailable(let reason): reason
     }
   }

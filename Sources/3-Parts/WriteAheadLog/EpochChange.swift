@@ -104,8 +104,9 @@ public struct EpochChange<Files: FileSystem> {
         Damage(
           path: prepared, offset: 0, finding: "the new data has no snapshot",
           remedy:
-            "move the identity in \(aside) back, and the other files in it, and run the recovery "
-            + "again"))
+            "move the identity file and the other files in \(aside) back, then run the "
+            + "recovery again"
+        ))
     }
     return try SnapshotReader(files, path: place + SnapshotFormat.path(position)).descriptor
   }

@@ -71,7 +71,7 @@ enum IdentityFile {
   ) throws(LogFault) -> (copies: [TwinSectors.Copy?], newest: TwinSectors.Copy) {
     let copies = try twins.read(file)
     guard let newest = copies.compactMap({ $0 }).max(by: { $0.generation < $1.generation }) else {
-      throw damaged("both copies are damaged")
+      throw damaged("both copies are corrupt")
     }
     return (copies, newest)
   }

@@ -101,7 +101,12 @@ public struct LogContents: Equatable, Sendable {
       damages.append(
         Damage(
           path: segment.path, offset: 0,
-          finding: "continues \(segment.base), but the log before it ends at \(replay.last)"))
+          finding:
+            """
+            the segment starts after entry \(segment.base), but the preceding log ends at \
+            \(replay.last)
+            """
+        ))
     }
   }
 

@@ -43,7 +43,7 @@ extension LogFault: CustomStringConvertible {
     case .foreign(let path, let found, let expected):
       "\(path) belongs to \(found), not to \(expected)"
     case .alreadyFormatted(let found):
-      "the data directory is not empty: it holds \(found.joined(separator: ", "))"
+      "the data directory is not empty: it contains \(found.joined(separator: ", "))"
     case .file(let fault): "\(fault)"
     }
   }

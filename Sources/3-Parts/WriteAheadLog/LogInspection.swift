@@ -47,7 +47,7 @@ public struct LogInspection<Files: FileSystem> {
         .damage(
           Damage(
             path: reader.path, offset: lost,
-            finding: "one of the header's two copies is damaged",
+            finding: "one of the two header copies is corrupt",
             remedy: "the next start rewrites it")))
     }
   }
@@ -93,7 +93,7 @@ public struct LogInspection<Files: FileSystem> {
       throw .damaged(
         Damage(
           path: reader.path, offset: scanner.position,
-          finding: "unreadable record, although byte \(proof) shows that it had been synced"))
+          finding: "unreadable record; the data at byte \(proof) shows that it was synced to disk"))
     }
     if isLast, try scanner.hasTraces() {
       visit(.tornTail(path: reader.path, offset: scanner.position))

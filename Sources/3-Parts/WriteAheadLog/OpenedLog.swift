@@ -129,7 +129,7 @@ struct OpenedLog<Files: FileSystem> {
         throw .damaged(
           Damage(
             path: OnDiskFormat.segmentPath(before.sequence + 1), offset: 0,
-            finding: "the segment is missing between its neighbours"))
+            finding: "a log segment is missing from the sequence"))
       }
       headers.append(header)
     }
@@ -154,7 +154,8 @@ struct OpenedLog<Files: FileSystem> {
     segments.append(segment)
     if let next {
       guard next.previous == scanner.chain, next.base == replay.last else {
-        throw Self.gap(scanner, "the next segment continues another record")
+        throw Self.gap(
+          scanner, "the next segment starts with the continuation of a different record")
       }
     } else {
       try end(reader, scanner, durable: durable, &notes)
@@ -201,7 +202,8 @@ struct OpenedLog<Files: FileSystem> {
     throw .damaged(
       Damage(
         path: path, offset: identity.offset,
-        finding: "entries from \(identity.first) after a log that ends at \(replay.last)"))
+        finding:
+          "entries start at index \(identity.first), but the preceding log ends at \(replay.last)"))
   }
 
   // The last segment ends in zeros, in old records of a recycled file, or in a torn write.

@@ -25,20 +25,23 @@ struct SegmentReader {
     }
     guard let header = try SegmentHeader.decode(in: bytes, path: path) else {
       throw .damaged(
-        Damage(path: path, offset: 0, finding: "both copies of the header are damaged"))
+        Damage(path: path, offset: 0, finding: "both copies of the header are corrupt"))
     }
     guard header.disk.isSameDisk(as: identity) else {
       throw .foreign(path: path, found: "\(header.disk)", expected: "\(identity)")
     }
     guard header.sequence == sequence else {
       throw .damaged(
-        Damage(path: path, offset: 0, finding: "is segment \(header.sequence), renamed"))
+        Damage(
+          path: path, offset: 0,
+          finding: "the file name does not match its header, which says segment \(header.sequence)")
+      )
     }
     guard size >= header.size else {
       throw .damaged(
         Damage(
           path: path, offset: size,
-          finding: "the file ends \(header.size - size) bytes early"))
+          finding: "the file is truncated by \(header.size - size) bytes"))
     }
     return header
   }

@@ -54,7 +54,7 @@ enum SnapshotHeader {
   ) throws(LogFault) -> (SnapshotDescriptor, [UInt8]) {
     let checked = header.dropLast(4)
     guard ByteReader.littleEndian32(header.suffix(4)) == Checksum.crc32c(checked) else {
-      throw damaged(path, 0, "the header's checksum is wrong")
+      throw damaged(path, 0, "header checksum mismatch")
     }
     // Checked after the checksum: a damaged version field is damage, not another version.
     let version = Int(checked[4]) | Int(checked[5]) << 8
@@ -80,7 +80,7 @@ enum SnapshotHeader {
     }
     guard (try? reader.readUInt16()) != nil, let zero = try? reader.readUInt16(),
       let length = try? reader.readUInt32()
-    else { throw damaged(path, 0, "the file ends in its header") }
+    else { throw damaged(path, 0, "the file is truncated within its header") }
     guard zero == 0, length <= UInt32(Limits.snapshotHeader) else {
       throw damaged(path, 0, "the header's length is out of bounds")
     }
@@ -97,7 +97,7 @@ enum SnapshotHeader {
       throw damaged(path, offset, "cannot be read: \(error)")
     }
     guard bytes.count == count else {
-      throw damaged(path, offset + bytes.count, "the file ends early")
+      throw damaged(path, offset + bytes.count, "the file is truncated")
     }
     return bytes
   }

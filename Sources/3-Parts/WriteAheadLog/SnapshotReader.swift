@@ -83,7 +83,7 @@ public struct SnapshotReader<Files: FileSystem> {
   /// Reads the whole file once and throws `.damaged` if any byte of it is wrong.
   public func verify() throws(LogFault) {
     if let lost = try lostCopy() {
-      throw Self.damaged(path, lost, "one of the header's two copies is damaged")
+      throw Self.damaged(path, lost, "one of the two header copies is corrupt")
     }
   }
 
@@ -201,7 +201,7 @@ public struct SnapshotReader<Files: FileSystem> {
     let start = offset + SnapshotFormat.chunkPrefix
     let frame = try Self.read(file, path, Int(stored), at: start)
     let sum = Checksum.crc32c(frame, seed: Checksum.crc32c(prefix[..<8], seed: checksum))
-    guard sum == claimed else { throw Self.damaged(path, offset, "chunk's checksum is wrong") }
+    guard sum == claimed else { throw Self.damaged(path, offset, "chunk checksum mismatch") }
     checksum = sum
     return (Int(raw), frame)
   }
@@ -209,7 +209,7 @@ public struct SnapshotReader<Files: FileSystem> {
   private mutating func readTrailer() throws(LogFault) {
     let trailer = try Self.read(file, path, SnapshotFormat.trailerSize, at: offset)
     guard trailer == SnapshotFormat.trailer(totals, previous: checksum) else {
-      throw Self.damaged(path, offset, "the trailer contradicts the chunks")
+      throw Self.damaged(path, offset, "the trailer does not match the chunks")
     }
     isFinished = true
   }
@@ -224,7 +224,7 @@ public struct SnapshotReader<Files: FileSystem> {
       throw damaged(path, offset, "cannot be read: \(error)")
     }
     guard bytes.count == count else {
-      throw damaged(path, offset + bytes.count, "the file ends early")
+      throw damaged(path, offset + bytes.count, "the file is truncated")
     }
     return bytes
   }

@@ -80,7 +80,10 @@ public struct SnapshotReceiver<Files: FileSystem> {
       var reader = try SnapshotReader(files, path: path)
       guard reader.descriptor == descriptor else {
         throw LogFault.damaged(
-          Damage(path: path, offset: 0, finding: "is of \(reader.descriptor.position)"))
+          Damage(
+            path: path, offset: 0,
+            finding:
+              "the file contains a different snapshot, taken at \(reader.descriptor.position)"))
       }
       // The sender's file may have lost a copy of its header since it was written.
       _ = try reader.settle()

@@ -68,7 +68,10 @@ struct SnapshotShelf {
       var reader = try SnapshotReader(files, path: path)
       guard reader.descriptor.position == position else {
         throw LogFault.damaged(
-          Damage(path: path, offset: 0, finding: "is of \(reader.descriptor.position)"))
+          Damage(
+            path: path, offset: 0,
+            finding:
+              "the file contains a different snapshot, taken at \(reader.descriptor.position)"))
       }
       guard reader.descriptor.cluster == cluster else {
         throw LogFault.foreign(

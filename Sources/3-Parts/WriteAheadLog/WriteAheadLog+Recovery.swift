@@ -116,7 +116,7 @@ extension WriteAheadLog {
     throw .damaged(
       Damage(
         path: OnDiskFormat.identityFile, offset: 0,
-        finding: "the file is missing, although the directory holds a node's data"))
+        finding: "the file is missing, but the directory contains other node data"))
   }
 
   private enum Join: Equatable {
@@ -154,7 +154,12 @@ extension WriteAheadLog {
       throw .damaged(
         Damage(
           path: OnDiskFormat.logDirectory, offset: 0,
-          finding: "the log begins after \(log.base), the snapshot ends at \(newest)"))
+          finding:
+            """
+            entries are missing: the log begins after \(log.base), but the snapshot ends at \
+            \(newest)
+            """
+        ))
     }
     let join = holds(newest) ? Join.connected : .replaced(by: newest)
     if join != .connected { notes.append(.logReplaced(by: newest)) }

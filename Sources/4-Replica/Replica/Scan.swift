@@ -29,7 +29,7 @@ package struct Scan: Sendable {
   package let deadline: Instant
 
   static let tooLate = ClientError(
-    .timeout, "no response in time: long ranges are read one at a time; retry",
+    .timeout, "the range read timed out, because large ranges are read one at a time; retry",
     outcome: .notApplied, retryable: true)
 
   /// Whether all writes wait for it.

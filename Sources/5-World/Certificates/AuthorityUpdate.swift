@@ -45,7 +45,7 @@ extension CertificateFolder {
     }
     let certificates = try KeyedCertificate.certificates(update.text)
     guard let current = try authority(), certificates.contains(current.certificate) else {
-      throw CertificateFault("the update leaves out the CA that this node signs with")
+      throw CertificateFault("the update omits the CA that this node uses for signing")
     }
     var next: Authority?
     if update.text.contains("PRIVATE KEY") {

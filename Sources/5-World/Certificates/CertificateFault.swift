@@ -4,7 +4,7 @@ package struct CertificateFault: Error, Hashable, Sendable, CustomStringConverti
 
   package init(_ description: String) { self.description = description }
 
-  static let mismatch = CertificateFault("the key does not belong to the certificate")
+  static let mismatch = CertificateFault("the key does not match the certificate")
 
   /// Runs `body`, and reports its failure as `what`. The errors of the ASN.1 and TLS libraries are
   /// left out, because they describe only those libraries' internals.

@@ -77,13 +77,13 @@ package struct CertificateFolder: Hashable, Sendable {
 
   static func certificates(_ file: String) throws(CertificateFault) -> [Certificate] {
     guard let text = try SecretFile.read(file, isSecret: false) else {
-      throw CertificateFault("there is no \(file)")
+      throw CertificateFault("\(file) does not exist")
     }
     let found: [Certificate]
     do { found = try KeyedCertificate.certificates(text) } catch {
       throw CertificateFault("\(file): \(error)")
     }
-    guard !found.isEmpty else { throw CertificateFault("\(file) holds no certificate") }
+    guard !found.isEmpty else { throw CertificateFault("\(file) contains no certificate") }
     return found
   }
 

@@ -85,7 +85,7 @@ extension CertificateFolder {
     in file: String, _ text: Substring
   ) throws(CertificateFault) -> EncryptionModes? {
     guard let modes = EncryptionModes(text) else {
-      throw CertificateFault("\(file) is damaged: kvctl cluster secure rewrites it")
+      throw CertificateFault("\(file) is corrupt; run kvctl cluster secure to rewrite it")
     }
     return modes
   }

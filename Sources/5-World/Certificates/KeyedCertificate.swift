@@ -40,7 +40,7 @@ package struct KeyedCertificate: Sendable {
     }
     let documents = (try? PEMDocument.parseMultiple(pemString: text)) ?? []
     guard let key = documents.first(where: { $0.discriminator.hasSuffix("PRIVATE KEY") }) else {
-      throw CertificateFault("its key file holds no private key in PEM format")
+      throw CertificateFault("its key file contains no private key in PEM format")
     }
     return key
   }

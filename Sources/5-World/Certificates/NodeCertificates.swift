@@ -114,7 +114,7 @@ package final class NodeCertificates: Sendable {
     guard let authority = try wishes.folder.authority() else {
       guard old != nil else {
         throw CertificateFault(
-          "\(wishes.folder.path) holds neither a certificate for this node nor the CA's key")
+          "\(wishes.folder.path) contains neither a certificate for this node nor the CA's key")
       }
       return nil
     }

@@ -19,7 +19,7 @@ package enum SecretFile {
     guard !isSecret || isPrivate(status) else {
       let mode = String(status.st_mode & 0o777, radix: 8)
       throw CertificateFault(
-        "\(path) holds a key, and others may read it (mode \(mode)): chmod 600 \(path)")
+        "private key \(path) is readable by other users (mode \(mode)); run chmod 600 \(path)")
     }
     var bytes = [UInt8](repeating: 0, count: Int(status.st_size))
     var filled = 0

@@ -33,10 +33,10 @@ struct TLSContents: Equatable, Sendable {
     -> KeyedCertificate
   {
     guard let chain = try SecretFile.read(files.certificate, isSecret: false) else {
-      throw CertificateFault("there is no \(files.certificate)")
+      throw CertificateFault("\(files.certificate) does not exist")
     }
     guard let key = try SecretFile.read(files.key, isSecret: true) else {
-      throw CertificateFault("there is no \(files.key)")
+      throw CertificateFault("\(files.key) does not exist")
     }
     do { return try KeyedCertificate(chain: chain, key: key) } catch {
       throw CertificateFault("\(files.certificate): \(error)")

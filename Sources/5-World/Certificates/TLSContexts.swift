@@ -59,7 +59,7 @@ struct TLSContexts: Sendable {
     case .required:
       guard !signers.isEmpty else {
         throw CertificateFault(
-          "tls.ask is required, but there is no CA for client certificates: set tls.users")
+          "tls.ask is set to required, but there is no CA for client certificates: set tls.users")
       }
       settings.certificateVerification = .noHostnameVerification
       settings.trustRoots = try trust(signers)

@@ -35,11 +35,11 @@ package struct TrustedAuthority: Equatable, Sendable {
   /// The certificates in a PEM file, in DER: BoringSSL knows more algorithms than `Certificate`.
   static func anchors(in file: String) throws(CertificateFault) -> [[UInt8]] {
     guard let text = try SecretFile.read(file, isSecret: false) else {
-      throw CertificateFault("there is no \(file)")
+      throw CertificateFault("\(file) does not exist")
     }
     let documents = ((try? PEMDocument.parseMultiple(pemString: text)) ?? [])
       .filter { $0.discriminator == "CERTIFICATE" }
-    guard !documents.isEmpty else { throw CertificateFault("\(file) holds no certificate") }
+    guard !documents.isEmpty else { throw CertificateFault("\(file) contains no certificate") }
     return documents.map(\.derBytes)
   }
 

@@ -196,7 +196,7 @@ extension ClientError {
     "the token is invalid, has expired, or predates a change of the user's password or "
       + "permissions; log in again")
   fileprivate static let unknownCertificate = denial(
-    "the certificate names no user of this cluster")
+    "the client certificate does not match any user of this cluster")
   fileprivate static let badPassword = badRequest(
     "a password must have 1 to \(Limits.password) bytes")
 

@@ -25,7 +25,7 @@ package enum Leftovers {
       let socket = try NetlinkSocket(.netfilter)
       // NFNL_SUBSYS_NFTABLES in the upper byte; struct nfgenmsg: NFPROTO_NETDEV, 0, 0.
       let question = NetlinkMessage(10 << 8 | 1, .dump, header: [5, 0, 0, 0])
-      return try socket.dump(question, "list gates").compactMap { reply in
+      return try socket.dump(question, "list nftables fences").compactMap { reply in
         // NFTA_TABLE_NAME is 1.
         let name = reply.attributes(after: 4).first { $0.type == 1 }?.payload.prefix { $0 != 0 }
         return name.flatMap { GateRules.address(ofTable: String(decoding: $0, as: UTF8.self)) }

@@ -16,14 +16,17 @@ package enum ConfigurationFault: Error, CustomStringConvertible {
       "unknown option \(flag); the options are --config, "
         + ConfigurationKey.allCases.map(\.flag).joined(separator: ", ")
     case .missingValue(let flag): "\(flag) needs a value"
-    case .repeated(let flag): "\(flag) is given twice: give it once"
-    case .several(let key, let file): "\(file): \(key) is a list: give it one value"
+    case .repeated(let flag): "\(flag) is specified more than once"
+    case .several(let key, let file): "\(file): \(key) must be a single value, not a list"
     case .unreadable(let file, let reason): "cannot load \(file): \(reason)"
     case .unknownKey(let key, let file):
       "\(file): unknown key \(key); the keys are "
         + ConfigurationKey.allCases.map(\.rawValue).joined(separator: ", ")
     case .missing(let key):
-      "\(key.rawValue) is not set: give it in the file, as \(key.flag) or as \(key.variable)"
+      """
+      \(key.rawValue) is not set; specify it in the configuration file, as \(key.flag) or as \
+      \(key.variable)
+      """
     case .unusable(let key, let value, let expected):
       "\(key.rawValue): \"\(value)\" is invalid; expected \(expected)"
     case .contradiction(let one, let other, let why):

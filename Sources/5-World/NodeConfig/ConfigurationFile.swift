@@ -51,7 +51,8 @@ package struct ConfigurationFile {
       throw .unreadable(file: path, reason: Self.syntaxProblem(error))
     }
     guard let root = document?.mapping else {
-      throw .unreadable(file: path, reason: "it holds no keys; see docs/reference/CONFIGURATION.md")
+      throw .unreadable(
+        file: path, reason: "it contains no settings; see docs/reference/CONFIGURATION.md")
     }
     self.path = path
     self.text = text

@@ -93,7 +93,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       let failure = state.chainFailure ?? state.heartbeatFailure ?? state.directoryFailure
       return Report(
         made: state.plan?.snapshot?.made ?? 0, files: state.files, heartbeats: state.heartbeats,
-        failure: isStalled ? "the disk of backup.to does not keep up" : failure,
+        failure: isStalled ? "the backup disk (backup.to) is too slow for the write rate" : failure,
         isIdle: state.waiting + state.slowJobs == 0)
     }
   }
@@ -177,7 +177,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
         state.chainFailure = nil
       }
       if lacking == nil, wasRestorable {
-        state.noteGap("entries are missing before index \(batch.end.position.index.number)")
+        state.noteGap("log entries are missing before index \(batch.end.position.index.number)")
       }
       return lacking
     }
@@ -291,8 +291,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       if prunes { try writer.prune(keeping: keep, corrupt: corrupt) }
       state.withLock { $0.needsPruning = false }
       failure = try writer.foreignCluster().map {
-        "backup.to also has backups of cluster \($0), which a restore cannot tell from this "
-          + "cluster's: move them to a directory of their own"
+        "backup.to also has backups of cluster \($0), which a restore cannot distinguish "
+          + "from this cluster's: move them to a separate directory"
       }
     } catch {
       failure = Self.cause(error)
@@ -320,7 +320,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     let cause =
       switch finding.fault {
       case .file(.notFound): "\(file.name) is missing"
-      case .damaged(let damage): "\(file.name) is damaged: \(damage.finding)"
+      case .damaged(let damage): "\(file.name) is corrupt: \(damage.finding)"
       case _: "\(file.name): \(Self.cause(finding.fault))"
       }
     let isNeeded = state.withLock { state in
@@ -333,17 +333,21 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       return true
     }
     // The new snapshot may end the failure before anybody has seen the report.
-    if isNeeded { log.error("backup file \(cause); starts over with a new snapshot") }
+    if isNeeded { log.error("backup file \(cause); starting over with a new snapshot") }
   }
 
   /// Without the file's name, which is another each time, and without advice that is for a log.
   private static func cause(_ error: any Error) -> String {
     switch (error as? FileFault).map(LogFault.file) ?? error as? LogFault {
-    case .diskFull, .file(.noSpace): "the disk of backup.to is full"
-    case .file(.notFound): "the directory of backup.to is not there: make it, for the node's user"
+    case .diskFull, .file(.noSpace): "the backup disk (backup.to) is full"
+    case .file(.notFound):
+      """
+      the backup directory (backup.to) does not exist; create it and make it writable by the \
+      node's user
+      """
     case .file(.io(_, let operation, let code)):
       "\(operation) in backup.to: \(String(cString: strerror(code)))"
-    case .damaged(let damage): "a new file fails its verification: \(damage.finding)"
+    case .damaged(let damage): "a new backup file failed verification: \(damage.finding)"
     case _: "\(error)"
     }
   }

@@ -198,7 +198,8 @@ where Files: Sendable {
     case .refusedSnapshot(let position, let reason):
       log.error("rejected the snapshot at index \(position.index.number): \(reason)")
     case .changedLevel(let level):
-      log.notice("the cluster is on \(level): binaries that do not support it can no longer join")
+      log.notice(
+        "the cluster is at feature \(level); binaries that do not support it can no longer join")
     case .changedMembership(let membership):
       log.notice("membership changed: \(Self.words(membership))")
       let isMember = membership.members[replica.state.settings.id] != nil
@@ -221,9 +222,10 @@ where Files: Sendable {
       didQuarantine()
       log.error(
         """
-        the state differs from the quorum's at index \(quarantine.agreed.index.number): serving \
-        no reads until a snapshot from another node replaces it
-        """)
+        the state differs from the quorum's at index \(quarantine.agreed.index.number); this \
+        node rejects reads until its state is replaced by a snapshot from another node
+        """
+      )
     }
   }
 }

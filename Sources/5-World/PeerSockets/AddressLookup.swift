@@ -36,7 +36,9 @@ enum AddressLookup {
       if let address = socketAddress(info) { found.append(address) }
       node = info.ai_next
     }
-    guard !found.isEmpty else { throw Failure(description: "\(peer.host): no address") }
+    guard !found.isEmpty else {
+      throw Failure(description: "\(peer.host): the name does not resolve")
+    }
     return found
   }
 

@@ -19,7 +19,7 @@ extension Error {
   /// exposes its reasons only as text.
   private static func tlsCause(in text: String) -> String? {
     func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
-    let advice = "compare kvctl ca show and the clock on both machines"
+    let advice = "compare the output of kvctl ca show and the clocks on both machines"
     if mentions("uncleanShutdown") { return "the peer closed the connection" }
     if mentions("CERTIFICATE_VERIFY_FAILED", "unableToValidateCertificate") {
       return "its TLS certificate has expired or is not signed by this cluster's CA; \(advice)"

@@ -70,7 +70,7 @@ final class OutgoingLink {
     state = .dialing
     let place = triesFormer ? former ?? member.peerAddress : member.peerAddress
     guard let address = PeerAddress(place) else {
-      return fail(unreachable("not host:port"))
+      return fail(unreachable("the address is not in host:port format"))
     }
     // One address an attempt, in turn; the name is asked again when all were tried.
     guard addresses.isEmpty else { return connect(to: addresses.removeFirst()) }
@@ -120,7 +120,7 @@ final class OutgoingLink {
     guard let found = address.ipAddress, found.hasPrefix("127.") || found == "::1",
       let host = PeerAddress(member.peerAddress)?.host, host != found, !host.contains("localhost")
     else { return "" }
-    return " (\(host) is \(found) on this machine: see /etc/hosts)"
+    return " (\(host) resolves to \(found) on this machine: see /etc/hosts)"
   }
 
   private func unreachable(_ reason: String) -> LinkFailure {
@@ -238,7 +238,8 @@ final class OutgoingLink {
     case .welcome(let level, let identity):
       if isEncrypted {
         guard let peer = hub.security?.peer(on: channel) else {
-          return give(up: channel, unreachable("its TLS certificate is not a member's"))
+          return give(
+            up: channel, unreachable("its TLS certificate is not a cluster member's certificate"))
         }
         guard peer.node == identity.node else {
           return give(

@@ -16,10 +16,15 @@ extension PeerHub {
   /// Why who says `hello` is not believed; nil when it is.
   func doubt(_ hello: Handshake.Hello, shownBy peer: ProvenPeer?) -> String? {
     let node = hello.identity.node
-    guard let peer else { return "it claims to be node \(node.number), without a certificate" }
+    guard let peer else {
+      return "it claims to be node \(node.number) but presented no certificate"
+    }
     guard peer.node != node else { return nil }
     return
-      "it claims to be node \(node.number), and its certificate is that of node \(peer.node.number)"
+      """
+      it claims to be node \(node.number) but presented the certificate of node \
+      \(peer.node.number)
+      """
   }
 
   /// Whether a node was a member and is none any more.

@@ -42,8 +42,8 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     switch self {
     case .refused(let refusal): "it rejects this node: \(refusal)"
     case .unsuitable(.replacedDisk(let disk)):
-      "it has a disk other than \(disk); replication waits until the leader has admitted the new "
-        + "disk"
+      "its disk ID is no longer \(disk); replication resumes once the leader has admitted "
+        + "the new disk"
     case .unsuitable(let refusal): "unexpected peer: \(refusal)"
     case .unreachable(let reason): "cannot reach \(reason)"
     }

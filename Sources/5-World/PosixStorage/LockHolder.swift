@@ -26,7 +26,7 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
     switch self {
     case .owner(let pid, _, let program), .stranger(let pid, let program):
       "process \(pid) (\(program))"
-    case .unseen: "a process of another container or machine"
+    case .unseen: "a process in another container or on another machine"
     }
   }
 

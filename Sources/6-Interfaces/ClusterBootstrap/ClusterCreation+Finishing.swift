@@ -36,7 +36,8 @@ extension ClusterCreation {
       rmdir("\(path)/\(change.prepared)")
       rmdir("\(path)/\(change.aside)")
     } catch {
-      throw CommandFailure("\(path): \(error); the creation is unfinished, repeat the command")
+      throw CommandFailure(
+        "\(path): \(error); the cluster was only partly created; run the command again")
     }
   }
 

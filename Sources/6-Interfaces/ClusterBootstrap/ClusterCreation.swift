@@ -116,7 +116,10 @@ package struct ClusterCreation {
     case .occupied(let full, let empty): throw rejection(full: full, empty: empty)
     case .foreign(let names):
       throw CommandFailure(
-        "\(directory) holds other files (\(names.joined(separator: ", "))): name an empty directory"
+        """
+        \(directory) contains other files (\(names.joined(separator: ", "))): specify an empty \
+        directory
+        """
       )
     }
   }
@@ -145,13 +148,16 @@ package struct ClusterCreation {
     let holders = full.joined(separator: ", ")
     guard !missing.isEmpty else {
       return CommandFailure(
-        "\(directory) holds a cluster already (\(holders)): start it with kvctl cluster up --data "
-          + "\(directory); nothing was changed")
+        "\(directory) already contains a cluster (\(holders)): start it with kvctl cluster "
+          + "up --data \(directory); nothing was changed"
+      )
     }
     return CommandFailure(
-      "\(directory): \(holders) hold data, \(missing.joined(separator: ", ")) none: creating a "
-        + "cluster here would lose acknowledged writes; restore the missing directories from a "
-        + "copy, or move \(directory) away to start over; nothing was changed")
+      "\(directory): found data for \(holders) but not for "
+        + "\(missing.joined(separator: ", ")); creating a cluster here would lose acknowledged "
+        + "writes; restore the missing directories from a copy, or move \(directory) away to "
+        + "start over; nothing was changed"
+    )
   }
 
   private static func lock(_ path: String) throws(CommandFailure) -> DirectoryLock {

@@ -23,7 +23,7 @@ package struct ClusterSecret: Hashable, Sendable {
       throw CommandFailure("\(certificateFile) and tls.key: \(error)")
     }
     guard authority.isCA else {
-      throw CommandFailure("\(certificateFile) is not the certificate of a CA")
+      throw CommandFailure("\(certificateFile) is not a CA certificate")
     }
     guard authority.end > Date() else { throw CommandFailure("\(certificateFile) has expired") }
     return authority
@@ -65,7 +65,8 @@ package struct ClusterSecret: Hashable, Sendable {
       throw CommandFailure("\(error)")
     }
     guard let text else {
-      throw CommandFailure("\(file) does not exist; kvctl cluster secret \(directory) creates it")
+      throw CommandFailure(
+        "\(file) does not exist; create it with kvctl cluster secret \(directory)")
     }
     return text
   }

@@ -12,8 +12,9 @@ package enum DirectoryRemoval {
       let strange = try LocalCluster.names(in: path).filter { !NodeDirectory.isOurs($0) }
       guard strange.isEmpty else {
         throw CommandFailure(
-          "\(path) holds files that do not belong to a node "
-            + "(\(strange.sorted().joined(separator: ", "))): move them away; nothing was deleted")
+          "\(path) contains files that do not belong to a node "
+            + "(\(strange.sorted().joined(separator: ", "))): move them away; nothing was deleted"
+        )
       }
     }
     for path in paths { try removeNode(path) }

@@ -11,7 +11,8 @@ extension LocalCluster {
     let path = "\(directory)/n\(id)"
     let known = [NodeFile.name, "kvnode.log", "lock", CertificateFolder.name]
     guard try Self.names(in: path).allSatisfy(known.contains) else {
-      throw CommandFailure("\(path) holds data: omit --empty, or move it away")
+      throw CommandFailure(
+        "\(path) already contains data; omit --empty, or move the directory away")
     }
     guard let file = Self.file(id, like: nodes.map(\.file)) else {
       throw CommandFailure(

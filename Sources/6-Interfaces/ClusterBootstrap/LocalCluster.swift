@@ -41,7 +41,10 @@ package struct LocalCluster: Sendable {
     guard let node = nodes.first(where: { $0.file.id == id }) else {
       let known = nodes.map { "\($0.file.id)" }.joined(separator: ", ")
       throw CommandFailure(
-        "\(directory) has no node \(id), only \(known); --empty starts one on an empty directory",
+        """
+        \(directory) has no node \(id) (found: \(known)); use --empty to start it with an empty \
+        data directory
+        """,
         status: .usage)
     }
     return node
@@ -108,7 +111,7 @@ package struct LocalCluster: Sendable {
     guard access(path, F_OK) == 0 else { return nil }
     guard let file = NodeFile(try configuration(at: path)) else {
       throw CommandFailure(
-        "\(path) lacks node.id, listen.client or listen.peer: write it as cluster init does")
+        "\(path) lacks node.id, listen.client or listen.peer; add the missing keys")
     }
     return file
   }

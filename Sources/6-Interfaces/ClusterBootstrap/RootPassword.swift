@@ -24,7 +24,7 @@ package struct RootPassword {
   /// The command that creates root and enables authentication.
   package static func enablingCommand(_ password: String) throws(CommandFailure) -> Bytes {
     guard let record = PasswordRecord.make(Bytes(password.utf8)) else {
-      throw CommandFailure("cannot hash the password of root: that takes 16 MiB of memory")
+      throw CommandFailure("cannot hash the root password: 16 MiB of free memory is required")
     }
     let changes: [RightsChange] = [
       .addUser("root", password: record), .grant(role: "root", to: "root"), .enable,

@@ -61,7 +61,8 @@ public final class KeyValueClient: Sendable {
     }
     guard admitted else {
       throw ClientError(
-        .overloaded, "\(Limits.inFlight) requests are in flight on this client: wait for some",
+        .overloaded,
+        "\(Limits.inFlight) requests are in flight on this client; wait for some to complete",
         outcome: .notApplied, retryable: true)
     }
   }

@@ -110,11 +110,14 @@ final class GuardLoop {
     guard let (socket, who) = listener.accept() else { return }
     guard who.user == 0 || who.user == user else {
       say("rejected process \(who.process) of user \(who.user)")
-      _ = socket.send(GuardReply.unusable("user \(who.user) is not served here").bytes)
+      _ = socket.send(
+        GuardReply.unusable(
+          "user \(who.user) is not allowed to use this vipguard; see its --uid option"
+        ).bytes)
       return
     }
     guard clients.allSatisfy({ $0.peer.process == who.process }) else {
-      let words = "another kvnode is served already: one guard serves one node"
+      let words = "vipguard already serves another kvnode; each node needs its own vipguard"
       _ = socket.send(GuardReply.unusable(words).bytes)
       return
     }
@@ -138,7 +141,7 @@ final class GuardLoop {
         do {
           request = try GuardRequest(packet: packet)
         } catch {
-          return try answer([.unusable("a message of kvnode makes no sense: \(error)")], client)
+          return try answer([.unusable("invalid message from kvnode: \(error)")], client)
         }
         if let reason = obstacle(to: request, of: client) {
           return try answer([.unusable(reason)], client)
@@ -157,24 +160,28 @@ final class GuardLoop {
       let outside = forwarding.targets.first { target in
         target.address.family != family || !networks.contains { $0.contains(target.address) }
       }
-      guard client.isConfined else { return "only service addresses are forwarded" }
+      guard client.isConfined else {
+        return "load balancing is supported only for service addresses"
+      }
       return outside.map { "the backend \($0.address) is outside vipguard's --networks" }
     }
     guard let hello = request.hello, client.keeper.client == nil else { return nil }
     let others = clients.compactMap { $0 === client ? nil : $0.keeper.client?.hello }
     for place in hello.places
     where others.contains(where: { $0.places.contains { $0.address == place.address } }) {
-      return "\(place.address) is guarded on another connection already"
+      return
+        "vipguard already manages \(place.address) for another client; check for a second kvnode"
     }
     guard case .serve = request else {
       let isFirst = clients.allSatisfy { $0 === client || $0.isConfined }
-      return isFirst ? nil : "another kvnode is served already: one guard serves one node"
+      return isFirst
+        ? nil : "vipguard already serves another kvnode; each node needs its own vipguard"
     }
     client.isConfined = true
     for place in hello.places where !networks.contains(where: { $0.contains(place.address) }) {
       return networks.isEmpty
-        ? "vipguard takes no service addresses: start it with --networks"
-        : "\(place.address) is in none of the networks that vipguard takes (--networks)"
+        ? "vipguard is not configured for service addresses; start it with --networks"
+        : "\(place.address) is outside the networks that vipguard may manage (--networks)"
     }
     return nil
   }
@@ -205,15 +212,15 @@ final class GuardLoop {
       if name.isEmpty { say("serving process \(client.peer.process) of user \(client.peer.user)") }
       for standing in standings {
         guard case .lifetimeOnly(let reason) = standing.tier else { continue }
-        say("\(name)no nftables fence, only address expiry: \(reason)")
+        say("\(name)no nftables fence, relying on address expiry only: \(reason)")
       }
     case .unusable(let reason): sayOnce(name + reason)
     case .claimed(let term): say("\(name)holds the address in term \(term.number)")
     case .refused(let term, let why):
       sayOnce("\(name)rejected the claim of term \(term.number): \(why)")
-    case .released(let term): say("\(name)released the address of term \(term.number)")
+    case .released(let term): say("\(name)released the address held in term \(term.number)")
     case .lost(let term, let loss):
-      say("\(name)lost the address of term \(term.number): \(loss)")
+      say("\(name)lost the address held in term \(term.number): \(loss)")
     case .announced, .detected: break
     case .carrier(let isThere): say(name + (isThere ? "the link is up" : "the link is down"))
     case .conflict(let address, let stranger):

@@ -57,7 +57,7 @@ extension Keeper {
       return announce() + (isWhole ? [.carrier(true)] : [])
     case .interfaceGone(let interface):
       guard client.hello.places.contains(where: { $0.interface == interface }) else { return [] }
-      return try lose(.carrier) + [.unusable("the interface \(interface) is gone")]
+      return try lose(.carrier) + [.unusable("the interface \(interface) no longer exists")]
     case .addressRemoved(let address):
       guard let place = client.hello.places.first(where: { $0.address == address }) else {
         return []

@@ -102,7 +102,9 @@ final class Keeper<Kernel: Machine> {
   /// Serves one request. After `unusable` among the replies the connection must be closed.
   func receive(_ request: GuardRequest) throws(CannotLetGo) -> [GuardReply] {
     if let hello = request.hello { return begin(hello) }
-    guard client != nil else { return [.unusable("a request came before the hello")] }
+    guard client != nil else {
+      return [.unusable("protocol error: request received before the handshake")]
+    }
     switch request {
     case .hello, .serve: return []
     case .probe:
@@ -150,7 +152,7 @@ final class Keeper<Kernel: Machine> {
   }
 
   private func begin(_ hello: GuardHello) -> [GuardReply] {
-    guard client == nil else { return [.unusable("a second hello")] }
+    guard client == nil else { return [.unusable("protocol error: duplicate handshake")] }
     var standings: [GuardStanding] = []
     for place in hello.places {
       do throws(MachineFault) {

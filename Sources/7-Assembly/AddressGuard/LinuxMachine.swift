@@ -80,7 +80,7 @@ final class LinuxMachine: Machine {
     do throws(NetworkFault) {
       // Without its gate an address is open: it goes first.
       if try AddressLease.removeLeftovers(of: place.address) {
-        say("removed \(place.address), which an earlier guard had left")
+        say("removed \(place.address), left over from a previous vipguard process")
       }
       try? ForwardingTable(for: place.address).install(nil, by: gates)
       try HostCheck.pass(place)
@@ -230,7 +230,12 @@ final class LinuxMachine: Machine {
         case .addressRemoved: pending.append(.addressRemoved(post.place.address))
         case .addressTaken(let index):
           guard index != post.interface.index else { continue }
-          say("\(post.place.address) was configured by hand on interface \(index): remove it there")
+          say(
+            """
+            \(post.place.address) was configured outside Quoin on interface \(index): remove it \
+            there
+            """
+          )
         case .overrun: lookAgain(at: post)
         }
       }
@@ -262,7 +267,7 @@ final class LinuxMachine: Machine {
           // asks a hundred times a second, and is named once.
           guard post.asker != hardware else { break }
           post.asker = hardware
-          say("\(hardware) asks whether \(post.place.address) is free")
+          say("host \(hardware) is probing for \(post.place.address) (duplicate address detection)")
         case .asked: break
         }
       }

@@ -6,18 +6,19 @@ extension NetworkFault {
   var sentence: String {
     switch self {
     case .noSuchInterface(let name):
-      "no interface is called \(name) on this host, which has \(Self.interfaces): was it renamed, "
-        + "or does it come late?"
-    case .notEthernet(let name): "\(name) is no Ethernet, and nobody could be told of the address"
+      "interface \(name) does not exist (this host has \(Self.interfaces)); check whether it "
+        + "was renamed or is created later during boot"
+    case .notEthernet(let name):
+      "\(name) is not an Ethernet interface, so the address cannot be announced"
     case .notPermitted(let operation):
-      "this process may not \(operation): start vipguard as root, or by its systemd unit"
+      "no permission to \(operation); start vipguard as root or through its systemd unit"
     case .unsupported(let what): "this kernel cannot \(what)"
     case .addressTaken(let interface):
-      "it is configured on \(Self.name(of: interface)) already, by somebody else: remove it "
-        + "there, or choose another address"
+      "the address is already configured on \(Self.name(of: interface)) outside Quoin; "
+        + "remove it there, or choose another address"
     case .refused(let operation, let code):
-      "the kernel refuses to \(operation): \(String(cString: strerror(code)))"
-    case .unreadable(let operation): "could not \(operation): the kernel's answer makes no sense"
+      "failed to \(operation): \(String(cString: strerror(code)))"
+    case .unreadable(let operation): "failed to \(operation): invalid response from the kernel"
     }
   }
 

@@ -15,7 +15,7 @@ final class PacketSocket {
     let address = try Self.address(path)
     let probe = try make()
     if address.use({ connect(probe.descriptor, $0, $1) }) == 0 {
-      throw SystemFault(sentence: "another vipguard listens at \(path)")
+      throw SystemFault(sentence: "another vipguard is already listening at \(path)")
     }
     unlink(path)
     if let slash = path.lastIndex(of: "/"), slash != path.startIndex {
@@ -28,7 +28,7 @@ final class PacketSocket {
     umask(mask)
     guard bound == 0 else { throw SystemFault("cannot listen at \(path)") }
     guard chown(path, owner, gid_t.max) == 0 else {
-      throw SystemFault("cannot give \(path) to user \(owner)")
+      throw SystemFault("cannot change the owner of \(path) to user \(owner)")
     }
     guard Glibc.listen(listener.descriptor, Limits.backlog) == 0 else {
       throw SystemFault("cannot listen at \(path)")

@@ -16,7 +16,8 @@ enum Privileges {
     for (bit, name) in [(netAdmin, "CAP_NET_ADMIN"), (netRaw, "CAP_NET_RAW")]
     where held >> bit & 1 == 0 {
       throw SystemFault(
-        sentence: "\(name) is missing: start vipguard as root, or by its systemd unit")
+        sentence:
+          "capability \(name) is missing; start vipguard as root or through its systemd unit")
     }
     for code in [process_keep_capabilities(needed), process_forbid_privileges()] where code != 0 {
       throw SystemFault("cannot drop privileges", code: code)

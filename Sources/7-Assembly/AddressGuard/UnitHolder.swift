@@ -90,7 +90,8 @@ package final class UnitHolder {
     guard let status = running.exitStatus() else { return }
     command = nil
     guard status == .exited(0) else {
-      say("\(unit) \(current.hasStarted ? "has stopped" : "does not start")")
+      say(
+        "\(unit) \(current.hasStarted ? "stopped" : "failed to start"); see journalctl -u \(unit)")
       try stop()
       return reply(.lost(current.term, .deleted))
     }
@@ -108,7 +109,7 @@ package final class UnitHolder {
     var killing: ChildProcess?
     while stopping.exitStatus() == nil || killing != nil && killing?.exitStatus() == nil {
       if killing == nil, BootClock.now() + Limits.killAllowance >= ended + stopTimeout {
-        say("\(unit) has not stopped in time, and is killed")
+        say("\(unit) did not stop in time; killing it")
         killing = try systemctl("kill", "--signal=KILL")
       }
       _ = process_notify("WATCHDOG=1")

@@ -63,7 +63,7 @@ extension EndToEnd {
         try await cluster.client.put("meanwhile", "x")
         try cluster.start(victim)
         try await cluster.converges()
-        #expect(cluster.log(of: victim).contains("is damaged; entries"))
+        #expect(cluster.log(of: victim).contains("is corrupt; entries"))
         // Filled for good: the next start finds nothing to complain about.
         try cluster.kill(victim)
         try cluster.start(victim)

@@ -108,7 +108,7 @@ extension EndToEnd {
         let again = try await cluster.kvctl(
           ["member", "join", String(token), "--data", other + "2"] + options)
         #expect(again.code != 0)
-        #expect(again.errors.contains("kvctl member token makes another"), "\(again.errors)")
+        #expect(again.errors.contains("with kvctl member token"), "\(again.errors)")
         let ended = try await cluster.kvctl(["cluster", "down", "--data", other])
         #expect(ended.code == 0)
       }

@@ -40,7 +40,7 @@ extension EndToEnd {
             "\(cluster.host):7402", "--listen-peer", "\(cluster.host):7412", "--vip-mode", "none",
           ])
         defer { clone.process.end() }
-        let sentence = "two processes say they are node n2"
+        let sentence = "two processes use node ID n2"
         _ = try await eventually("the clone is refused") {
           Folder.text(clone.files + ".err").contains(sentence) ? true : nil
         }

@@ -66,7 +66,7 @@ extension EndToEnd {
         let promoted = try await cluster.ctl("member", "promote", "4")
         #expect(promoted.output == "node 4 is a voter now\n", "\(promoted.errors)")
         let again = try await cluster.ctl("member", "promote", "4")
-        #expect(again.code == 1 && again.errors.contains("is a voter already"))
+        #expect(again.code == 1 && again.errors.contains("is already a voter"))
         let demoted = try await cluster.ctl("member", "demote", "4")
         #expect(demoted.output == "node 4 is a learner now\n", "\(demoted.errors)")
         for id in 1...4 {
@@ -165,11 +165,11 @@ extension EndToEnd {
       try await Cluster.use { cluster in
         let before = try await cluster.client.members()
         let attempts: [([String], String)] = [
-          (["remove", "9"], "no member"), (["promote", "2"], "voter already"),
-          (["demote", "9"], "no member"),
+          (["remove", "9"], "not a member"), (["promote", "2"], "already a voter"),
+          (["demote", "9"], "not a member"),
           (
             ["add", "2", "--peer", "\(cluster.host):7399", "--client", "\(cluster.endpoint(2))"],
-            "is a member already"
+            "is already a member"
           ),
           (
             ["add", "7", "--peer", "\(cluster.host):7399", "--client", "\(cluster.endpoint(2))"],

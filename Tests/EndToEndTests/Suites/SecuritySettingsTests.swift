@@ -57,7 +57,7 @@ extension EndToEnd {
       }
       try await secure { cluster in
         try await refuses(
-          cluster, ["--tls-users", cluster.configuration(1)], naming: "holds no certificate")
+          cluster, ["--tls-users", cluster.configuration(1)], naming: "contains no certificate")
         unlink(cluster.directory(1) + "/tls/authority.pem")
         try await refuses(cluster, [], naming: "authority.pem is missing")
       }

@@ -190,9 +190,9 @@ struct KernelTests {
       try greet("eth0", "10.77.0.100")
       return said
     }
-    #expect(said[0].contains("no interface is called eth7"))
-    #expect(said[1].contains("lo is no Ethernet"))
-    #expect(said[2].contains("configured on lo already"))
+    #expect(said[0].contains("interface eth7 does not exist"))
+    #expect(said[1].contains("lo is not an Ethernet interface"))
+    #expect(said[2].contains("already configured on lo"))
     #expect(said[3] == "welcome")
   }
 }

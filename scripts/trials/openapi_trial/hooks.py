@@ -23,16 +23,16 @@ WAIT_MS = 100
 # Rules that a schema cannot express. A valid request may get 400 with one of these messages.
 SEMANTIC_ERRORS = [
     # Combinations of parameters or fields.
-    r"^give |^name the keys by |^key can be combined |^this would delete every key",
+    r"^specify |^key can be combined |^this would delete every key",
     r"^(after|ttl) cannot be combined |^start must sort before end|each once,",
-    r"^(a )?key must not be empty|^a comparison (needs|must have)|^value cannot be combined",
+    r"^(a )?key must not be empty|^a comparison (needs|must have)|^value cannot be set",
     r"^an address with the policy follow|^interval must be at least|^a member cannot replace",
-    r"^the only precondition that|^If-None-Match must be|^that range of keys is empty",
+    r"^the only precondition that|^If-None-Match must be|^the key range is empty",
     # The values of durations, addresses and opaque strings.
     r"ttl (of|must be) at least|a (time|duration) (such as|up to a day)|^a put needs a key",
     r"^address must be a unicast|^(peer|client) must be|expected a check of the node|cursor",
     # The cluster's state.
-    r"^node \d+ (is|listens)|revision does not exist yet|does not support level",
+    r"^node \d+ (is|already uses)|revision does not exist yet|support feature level",
     r"^the join token|^the update is not signed|maximum number of members|^the user root ",
 ]
 

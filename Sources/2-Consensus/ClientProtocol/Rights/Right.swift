@@ -10,11 +10,12 @@ public enum Right: UInt8, CaseIterable, Hashable, Sendable {
   /// What is missing, and what to do, in one sentence.
   var lack: String {
     switch self {
-    case .read: "this user may not read all of these keys; root can permit it: `kvctl role permit`"
+    case .read:
+      "this user may not read all of these keys; root can grant access with `kvctl role permit`"
     case .write:
-      "this user may not write all of these keys; root can permit it: `kvctl role permit`"
+      "this user may not write all of these keys; root can grant access with `kvctl role permit`"
     case .everything: "only a user with the role root may do this"
-    case .ownership: "this belongs to another user"
+    case .ownership: "permission denied: the resource belongs to another user"
     }
   }
 }
@@ -43,7 +44,7 @@ extension RightsFault {
       (.badRequest, "the limit of users, roles or permissions is reached; remove unused ones")
     case .badName:
       (.badRequest, "a name must be 1 to 128 printable ASCII characters, without a colon")
-    case .emptyRange: (.badRequest, "that range of keys is empty")
+    case .emptyRange: (.badRequest, "the key range is empty")
     }
   }
 }

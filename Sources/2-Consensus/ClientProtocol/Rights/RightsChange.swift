@@ -133,7 +133,7 @@ extension RightsChange {
     case Code.forbid:
       let role = try text()
       self = .forbid(role: role, try KeyRange(from: &reader))
-    default: throw .unknown("change of rights", value: UInt64(code))
+    default: throw .unknown("auth change", value: UInt64(code))
     }
   }
 }

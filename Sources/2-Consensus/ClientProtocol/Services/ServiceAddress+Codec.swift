@@ -144,7 +144,9 @@ extension ServiceHold {
 extension TimeSpan {
   init(lingerFrom reader: inout ByteReader) throws(DecodingFault) {
     self.init(nanoseconds: try reader.readUInt64())
-    guard self <= Limits.serviceLinger else { throw .inconsistent("a hold that never ends") }
+    guard self <= Limits.serviceLinger else {
+      throw .inconsistent("an address assignment has no expiry time")
+    }
   }
 }
 

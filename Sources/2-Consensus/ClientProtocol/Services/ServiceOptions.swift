@@ -126,7 +126,7 @@ extension ServiceOptions {
       port: try reader.readUInt16(), isUDP: try reader.readBool(), seed: try reader.readUInt32())
     for _ in 0..<(try reader.readCount(limit: Limits.backends)) {
       guard let backend = Balancer.Backend(try reader.readText(limit: Limits.name)) else {
-        throw .inconsistent("a backend that is no address and port")
+        throw .inconsistent("a backend is not a valid address and port")
       }
       found.backends.append(backend)
     }

@@ -26,7 +26,7 @@ extension ServiceQuestion {
       report.released = try [UInt64](from: &reader)
       report.health = try SortedMap(from: &reader)
       self = .report(report)
-    default: throw .unknown("question about addresses", value: UInt64(code))
+    default: throw .unknown("address request", value: UInt64(code))
     }
   }
 }
@@ -75,7 +75,7 @@ extension ServiceAnswer {
       }
       self = .overview(ServiceOverview(lines: lines, candidates: candidates))
     case 2: self = .allowed(try [UInt64](from: &reader))
-    default: throw .unknown("answer about addresses", value: UInt64(code))
+    default: throw .unknown("address response", value: UInt64(code))
     }
   }
 }

@@ -238,6 +238,6 @@ extension ClientError {
 
   fileprivate static let positionLost = ClientError(
     .leaseNotFound,
-    "the position in the queue was lost, because its lease expired; use a new Idempotency-Key",
+    "the lease expired while waiting for the lock; retry with a new Idempotency-Key",
     outcome: .notApplied, retryable: true)
 }

@@ -64,6 +64,7 @@ extension ClientError {
   /// One page does not hold the whole queue, so the holder may be missing from it.
   package static let queueTooLong = ClientError(
     .tooLarge,
-    "the keys under NAME/ are too many or too large to find the holder; use a name under which no "
-      + "data is stored", outcome: .notApplied, retryable: false)
+    "cannot determine the lock holder: too many or too large keys under the prefix NAME/; "
+      + "use a lock name that is not a prefix of other data",
+    outcome: .notApplied, retryable: false)
 }

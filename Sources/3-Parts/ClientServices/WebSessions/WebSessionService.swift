@@ -200,7 +200,8 @@ extension ClientError {
   fileprivate static func partlyEnded(_ count: Int, cause: ClientError) -> ClientError {
     ClientError(
       cause.code,
-      "\(cause.message); \(count) sessions were ended before that: repeat the request to end the "
-        + "others", outcome: .unknown, retryable: cause.retryable, leader: cause.leader)
+      "\(cause.message); \(count) sessions were deleted before the error; repeat the request "
+        + "to delete the rest",
+      outcome: .unknown, retryable: cause.retryable, leader: cause.leader)
   }
 }

@@ -56,21 +56,23 @@ struct DeletionTable: StateTable {
   /// Puts back what a snapshot says, still without its keys.
   mutating func restore(_ deletion: RangeDeletion) throws(DecodingFault) {
     guard deletion.revision >= deletions.last?.revision ?? 2 else {
-      throw .inconsistent("deletions of ranges are not in order")
+      throw .inconsistent("range deletions are out of order")
     }
     deletions.append(deletion)
   }
 
   /// The newest revision that a key of deletion number `place` can have.
   func newest(in place: Int) throws(DecodingFault) -> UInt64 {
-    guard place < deletions.count else { throw .inconsistent("keys of a deletion that is unknown") }
+    guard place < deletions.count else {
+      throw .inconsistent("keys refer to an unknown range deletion")
+    }
     return deletions[place].revision - 1
   }
 
   /// Gives its keys to deletion number `place`.
   mutating func restore(_ keys: RecordTree, of place: Int) throws(DecodingFault) {
     guard place < deletions.count, keys.count > 0 else {
-      throw .inconsistent("a deletion of a range has no keys, or keys have no deletion")
+      throw .inconsistent("range deletions do not match their keys")
     }
     deletions[place].keys = keys
     tally += keys.root.tally

@@ -318,7 +318,7 @@ extension LeaseTable {
     if reader.remaining > 0 { lease.owner = try reader.readText(limit: Limits.rightsNameBytes) }
     guard id > 0, leases[id] == nil, quota.total < quota.capacity,
       Limits.leaseTime.contains(lease.timeToLive), lease.end < 1 << 62
-    else { throw .inconsistent("lease \(id) breaks the rules") }
+    else { throw .inconsistent("lease \(id) is invalid") }
     put(lease, as: id)
   }
 }

@@ -86,7 +86,7 @@ struct MomentTable: StateTable {
     let moment = Moment(second: try reader.readUInt64(), revision: try reader.readUInt64())
     if let last = moments.last {
       guard last.second <= moment.second, last.revision < moment.revision else {
-        throw .inconsistent("moments are not in order")
+        throw .inconsistent("revision timestamps are out of order")
       }
     }
     append(moment)

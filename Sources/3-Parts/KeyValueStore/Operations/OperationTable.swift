@@ -270,7 +270,9 @@ extension OperationTable {
     // The shortest operation is longer.
     if reader.remaining == 8 {
       clock = try reader.readUInt64()
-      guard operations.isEmpty, clock < 1 << 62 else { throw .inconsistent("the clock of names") }
+      guard operations.isEmpty, clock < 1 << 62 else {
+        throw .inconsistent("idempotency key clock")
+      }
       return
     }
     let bytes = try reader.readSized(limit: Limits.nameBytes)
@@ -292,7 +294,7 @@ extension OperationTable {
     }
     let name = OperationName(bytes, owner: owner)
     guard operations[name] == nil, owner != "", time <= clock, quota.total <= quota.capacity else {
-      throw .inconsistent("the name of a write stands there twice, or there are too many")
+      throw .inconsistent("duplicate idempotency key, or too many keys")
     }
     add(name, Operation(fingerprint: fingerprint, time: time, answer: answer))
   }
@@ -301,7 +303,7 @@ extension OperationTable {
   /// in the hash and the size, as it does on the nodes that applied the log.
   mutating func restoreDuplicate() throws(DecodingFault) {
     guard let name = ages.last ?? nil, let operation = operations[name] else {
-      throw .inconsistent("the clock of the idempotency keys comes twice")
+      throw .inconsistent("duplicate idempotency key clock")
     }
     add(name, Operation(fingerprint: 0, time: operation.time, answer: .never))
     operations[name] = operation

@@ -142,7 +142,7 @@ extension RightsTable: StateTable {
         user.roles.append(try reader.readText(limit: Limits.rightsNameBytes))
       }
       guard users[name] == nil, users.count < Limits.users else {
-        throw .inconsistent("a user stands there twice, or there are too many")
+        throw .inconsistent("duplicate user, or too many users")
       }
       users[name] = user
     case Item.role:
@@ -152,12 +152,12 @@ extension RightsTable: StateTable {
         permissions.append(try Permission(from: &reader))
       }
       guard roles[name] == nil, roles.count < Limits.roles else {
-        throw .inconsistent("a role stands there twice, or there are too many")
+        throw .inconsistent("duplicate role, or too many roles")
       }
       var role = Role()
       role.set(permissions)
       roles[name] = role
-    default: throw .unknown("item of the rights", value: UInt64(item))
+    default: throw .unknown("auth table item", value: UInt64(item))
     }
   }
 }

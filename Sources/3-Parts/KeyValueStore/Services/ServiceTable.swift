@@ -133,7 +133,7 @@ extension ServiceTable: StateTable {
     }
     let entry = try ServiceEntry(from: &reader)
     guard entries.count < Limits.services, entries[entry.service.address] == nil else {
-      throw .inconsistent("the address \(entry.service.address) comes twice, or is one too many")
+      throw .inconsistent("duplicate address \(entry.service.address), or too many addresses")
     }
     entries[entry.service.address] = entry
   }

@@ -26,7 +26,7 @@ struct SnapshotBuilder: ~Copyable, Sendable {
 
   mutating func readHeader(from reader: inout ByteReader) throws(DecodingFault) {
     guard try reader.readRaw(SnapshotFormat.magic.count).elementsEqual(SnapshotFormat.magic)
-    else { throw .inconsistent("no snapshot of a store") }
+    else { throw .inconsistent("not a key-value store snapshot") }
     let version = try reader.readUInt8()
     guard [SnapshotFormat.releasedVersion, SnapshotFormat.version].contains(version) else {
       throw .unknown("snapshot version", value: UInt64(version))
@@ -128,7 +128,9 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     try finishPart()
     guard liveCount == contents.live.count, historyCount == contents.historyCount,
       deletions == contents.deletions.itemCount, hash == contents.stateHash
-    else { throw .inconsistent("counts or hash differ from the snapshot's own") }
+    else {
+      throw .inconsistent("the record counts or hash do not match those stored in the snapshot")
+    }
     garbage.sort()
     contents.index = index.finish()
   }
@@ -164,7 +166,9 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     case SnapshotFormat.Tag.tombstone:
       garbage.append(tombstone: last.record)
       guard successor == nil else { return }
-      guard deletions == 0 else { throw .inconsistent("a deletion holds a key that was none") }
+      guard deletions == 0 else {
+        throw .inconsistent("a deletion refers to a key that did not exist")
+      }
       graves.append(last.record)
     default:
       guard let successor else {

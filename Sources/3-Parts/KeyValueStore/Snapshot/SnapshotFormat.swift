@@ -92,7 +92,7 @@ enum SnapshotFormat {
       do {
         _ = try CommandResult(decoding: bytes)
       } catch {
-        throw .inconsistent("a remembered answer is damaged: \(error)")
+        throw .inconsistent("a stored response is corrupt: \(error)")
       }
       session.answer = .whole(Array(bytes))
     case AnswerTag.forgotten:

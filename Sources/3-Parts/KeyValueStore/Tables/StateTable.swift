@@ -89,7 +89,7 @@ extension StoreView {
   mutating func restore(_ session: Session) throws(DecodingFault) {
     guard session.id > sessions.sessions.keys.last ?? 0, session.id <= freshNumber,
       Limits.sessionLifetime.contains(session.timeToLive), session.lastUse <= appliedTime
-    else { throw .inconsistent("session \(session.id) breaks the rules") }
+    else { throw .inconsistent("session \(session.id) is invalid") }
     sessions.restore(session)
   }
 

@@ -117,7 +117,9 @@ struct ClusterAddress: Sendable {
       absence.refused(refusal.sentence, at: node.now)
     case .lost(let term, .guardGone):
       if terms?.tier != .loopback { fitness.addressFailed(in: term, at: node.now) }
-      absence.refused("its guard is gone, so it cannot hold the address in this term", at: node.now)
+      absence.refused(
+        "the connection to vipguard was lost, so the node cannot hold the VIP in this term",
+        at: node.now)
     case .lost, .mayHold, .leased, .mustRelease: break
     }
     handle(event, &node)
@@ -159,8 +161,8 @@ struct ClusterAddress: Sendable {
   /// For the node's status.
   func remark(_ obstacle: String?, at now: Instant) -> String? {
     guard terms != nil else { return nil }
-    return absenceReason(at: now).map { "leads, and does not get the cluster's address: \($0)" }
-      ?? obstacle.map { "could not hold the cluster's address: \($0)" }
+    return absenceReason(at: now).map { "is leader but cannot acquire the VIP: \($0)" }
+      ?? obstacle.map { "cannot hold the VIP: \($0)" }
   }
 
   // MARK: Connections

@@ -23,10 +23,10 @@ struct MemberCopies: Sendable {
   func remarks(of own: NodeID, at now: Instant) -> [String] {
     sightings.filter { now < $0.1.at + Self.memory }.map { node, sighting in
       node == own
-        ? "is not the only node \(node.number): another process says it is that too, at "
-          + "\(sighting.address), on a copy of its disk. Stop the copy"
-        : "refuses a second node \(node.number), at \(sighting.address): it runs on a copy of that "
-          + "node's disk, as of a cloned machine. Stop it"
+        ? "has a duplicate: another process at \(sighting.address) runs as node \(node.number) "
+          + "on a copy of its disk. Stop the copy"
+        : "rejects a second node \(node.number) at \(sighting.address), which runs on a copy "
+          + "of that node's disk (a cloned machine, for example). Stop the copy"
     }
   }
 }

@@ -65,7 +65,7 @@ struct Members: Sendable {
     let target = wanted ?? .newest
     let behind = nodes(behind: target, &node).map { "\($0.number)" }
     if target > .newest {
-      let message = "this binary does not support \(target): upgrade all nodes first"
+      let message = "this binary does not support feature \(target): upgrade all nodes first"
       requests.fail(ticket, .badRequest(message), &node)
     } else if target <= node.store.level {
       requests.finish(ticket, .levelRaised(node.store.level), &node)
@@ -73,8 +73,9 @@ struct Members: Sendable {
       node.queue.proposals.append(Proposal(ticket: ticket, payload: .level(target)))
     } else {
       let message =
-        "not connected to a newer binary on node \(behind.joined(separator: ", ")): upgrade and "
-        + "start every member first, or remove those that are gone"
+        "cannot raise the feature level: node \(behind.joined(separator: ", ")) is "
+        + "unreachable or runs an older version; upgrade and start every member first, or "
+        + "remove the failed ones"
       requests.fail(ticket, .badRequest(message), &node)
     }
   }
@@ -84,7 +85,8 @@ extension ReplicaState {
   /// Only the leader knows how far each member is.
   var membershipResponse: ClientReply.Body {
     guard let membership = core.membership, let index = core.configurations.effectiveIndex else {
-      return .failed(.transient(.starting, "this node has no membership yet; use another node"))
+      return .failed(
+        .transient(.starting, "this node has not received the member list yet; use another node"))
     }
     var matches = SortedMap<NodeID, LogIndex>()
     if case .leader(let leadership) = core.role {

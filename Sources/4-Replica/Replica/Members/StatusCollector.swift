@@ -120,15 +120,17 @@ struct StatusCollector: Sendable {
     if node.memoryIsShort { status.remarks.append(NodeStatus.memoryFullRemark) }
     if let backupFault { status.remarks.append("cannot make backups: \(backupFault.prefix(200))") }
     if node.store.services.drained.contains(id) {
-      status.remarks.append("is drained, until kvctl node undrain \(id.number)")
+      status.remarks.append(
+        "is drained; to return it to service, run kvctl node undrain \(id.number)")
     }
     let (log, own) = (
       node.store.appliedTime.milliseconds / 60_000, node.wallClock.milliseconds / 60_000
     )
     if node.wallClock > .zero, log > own + 1 {
       status.remarks.append(
-        "has a clock that is \(log - own) minutes behind the log's time: its date is wrong, or "
-          + "that of a former leader was")
+        "has a clock that is \(log - own) minutes behind the latest Raft log timestamp; "
+          + "check NTP on this node and on previous leaders"
+      )
     }
     return status
   }

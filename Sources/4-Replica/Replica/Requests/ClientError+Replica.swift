@@ -35,8 +35,8 @@ extension ClientError {
     .diskFull, "the leader's disk is full; nothing was lost, and writes resume once there is space")
   static let snapshotFailed = transient(
     .diskFull, "the snapshot could not be written; see the node's log, free space and retry")
-  static let needsSubscription = badRequest("a watch has many responses, and needs a subscription")
-  static let namesCaller = badRequest("a client cannot name the caller of a command")
+  static let needsSubscription = badRequest("a watch must be sent as a streaming request")
+  static let namesCaller = badRequest("a client cannot specify the caller of a command")
   static let logReplaced = unknown(
     .connectionLost,
     "a new leader's snapshot replaced the log; the request may or may not have been applied")
@@ -78,13 +78,20 @@ extension ClientError {
     case .scanning: return Scan.tooLate
     case .ready(let index):
       return transient(
-        .timeout, "this node has not applied index \(index.number) yet; retry, or use another node")
+        .timeout,
+        "this node has not applied log index \(index.number) yet; retry, or use another node")
     case .appended, .forwarded:
       return unknown(
-        .timeout, "not confirmed in time: it may or may not take effect; read before repeating it")
+        .timeout,
+        """
+        the request was not confirmed in time and may or may not take effect; check its result \
+        before retrying
+        """
+      )
     case .transferring, .snapshotting:
       return ClientError(
-        .timeout, "not finished in time, but still in progress; see `kvctl status`",
+        .timeout,
+        "the request timed out, but the operation is still in progress; see `kvctl status`",
         outcome: .unknown, retryable: true)
     }
   }
@@ -104,13 +111,14 @@ extension ClientError {
   }
 
   static func unreadableCall(_ cause: DecodingFault) -> Self {
-    badRequest("the forwarded call could not be read (\(cause)): are all nodes of one version?")
+    badRequest(
+      "cannot decode the forwarded request (\(cause)); check that all nodes run the same version")
   }
 
   static func unreadableResponse(_ cause: DecodingFault) -> Self {
     unknown(
       .internalError,
-      "the leader's response could not be read (\(cause)): are all nodes of one version?")
+      "cannot decode the leader's response (\(cause)); check that all nodes run the same version")
   }
 
   // MARK: Leadership and membership
@@ -122,12 +130,13 @@ extension ClientError {
   static func transferUnconfirmed(by target: NodeID) -> Self {
     unknown(
       .transferFailed,
-      "node \(target.number) was told to take over and has not responded: see `kvctl status`")
+      "node \(target.number) has not responded to the leadership transfer; see `kvctl status`")
   }
 
   static func transferAbandoned(_ leader: LeaderHint?) -> Self {
     transient(
-      .transferFailed, "the target is unreachable, or did not catch up in time: see `kvctl status`",
+      .transferFailed,
+      "the target node is unreachable, or did not catch up in time: see `kvctl status`",
       leader: leader)
   }
 
@@ -140,15 +149,15 @@ extension ClientError {
         .changeUnderWay, "a change of membership or leadership is in progress; retry shortly",
         leader: leader)
     case .alreadyMember(let node):
-      self = .badRequest("node \(node.number) is a member already: see `kvctl member ls`")
+      self = .badRequest("node \(node.number) is already a member: see `kvctl member ls`")
     case .notMember(let node):
-      self = .badRequest("node \(node.number) is no member: see `kvctl member ls`")
-    case .alreadyVoter(let node): self = .badRequest("node \(node.number) is a voter already")
+      self = .badRequest("node \(node.number) is not a member: see `kvctl member ls`")
+    case .alreadyVoter(let node): self = .badRequest("node \(node.number) is already a voter")
     case .notVoter(let node): self = .notVoter(node)
     case .lastVoter(let node):
       self = .badRequest("node \(node.number) is the last voter: add another one first")
     case .addressTaken(let node):
-      self = .badRequest("node \(node.number) listens on that address: choose another one")
+      self = .badRequest("node \(node.number) already uses that address; choose another one")
     case .tooManyMembers:
       self = .badRequest("the cluster has the maximum number of members: remove one first")
     }

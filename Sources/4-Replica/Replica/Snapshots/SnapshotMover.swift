@@ -57,9 +57,10 @@ package struct SnapshotMover<Files: FileSystem> {
   private mutating func read(_ recall: Recall, _ outcome: inout Outcome) {
     let read = entries.entries(at: recall.positions)
     if read.count < recall.positions.count {
-      outcome.complaint = """
-        \(recall.positions.count - read.count) of \(recall.positions.count) entries from index \
-        \(recall.positions[0].index.number) on cannot be read back from the log now
+      outcome.complaint =
+        """
+        cannot read \(recall.positions.count - read.count) of \(recall.positions.count) log \
+        entries starting at index \(recall.positions[0].index.number)
         """
     }
     outcome.inputs.append(.recalled(recall, read))
@@ -78,7 +79,7 @@ package struct SnapshotMover<Files: FileSystem> {
       }
     } catch {
       outcome.complaint =
-        "cannot repair the snapshot at index \(position.index.number) now: \(error)"
+        "cannot repair the snapshot at index \(position.index.number) yet: \(error)"
       outcome.inputs.append(.mending(position, .stuck))
     }
   }
@@ -88,7 +89,7 @@ package struct SnapshotMover<Files: FileSystem> {
       try SnapshotReader.condemn(files, from: index)
     } catch {
       // The next comparison of hashes finds the state wrong again.
-      outcome.complaint = "cannot remove the snapshots from index \(index.number) on: \(error)"
+      outcome.complaint = "cannot remove the snapshots at or after index \(index.number): \(error)"
     }
   }
 

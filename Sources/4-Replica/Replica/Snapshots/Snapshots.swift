@@ -154,7 +154,7 @@ struct Snapshots: Sendable {
   mutating func loaded(_ snapshot: SnapshotDescriptor, _ store: Store, _ node: inout ReplicaState) {
     guard store.stateHash == snapshot.stateHash else {
       return node.effects.events.append(
-        .refusedSnapshot(snapshot.position, reason: "its state does not have the hash it names"))
+        .refusedSnapshot(snapshot.position, reason: "its state does not match the stored hash"))
     }
     // Two may be ready in one step, and consensus chooses (pitfall 36).
     received.append((snapshot, store))

@@ -57,7 +57,7 @@ struct Watches: Sendable {
       (query, purpose, start) = (WatchQuery(range: read.range), .value(read), after)
     case .write, .read, .transferLeadership, .takeSnapshot, .clusterStatus, .changeMembership,
       .membership, .raiseLevel, .examine, .services:
-      return end(tag, .badRequest("this request has one response, and cannot be watched"), &node)
+      return end(tag, .badRequest("this request type cannot be streamed"), &node)
     }
     if let denial = node.store.refusal(of: call.request, by: call.caller) {
       return end(tag, ClientError(denial), &node)
@@ -65,7 +65,7 @@ struct Watches: Sendable {
     guard !node.isRemoved else { return end(tag, .notMember, &node) }
     guard !node.isCutOff || call.waitsForLeader else { return end(tag, .cutOff, &node) }
     guard count < node.settings.limits.watches else {
-      let message = "this node has \(count) watches already; use another node"
+      let message = "this node has reached its limit of \(count) watches; use another node"
       return end(tag, .transient(.overloaded, message), &node)
     }
     let timeout = min(call.timeoutMilliseconds, node.settings.limits.timeoutMilliseconds)
@@ -312,7 +312,7 @@ struct Watches: Sendable {
 
   /// Why this node has no events to send; nil if all is well.
   private func outage(_ node: inout ReplicaState) -> ClientError? {
-    let advice = "resume the watch on another node, after the last revision"
+    let advice = "resume the watch on another node from the last revision received"
     if node.isStopping {
       let leader = node.core.isLeader ? nil : node.leaderHint
       return .transient(.stopping, "this node is stopping; \(advice)", leader: leader)

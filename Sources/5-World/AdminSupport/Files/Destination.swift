@@ -34,7 +34,7 @@ package final class Destination {
     (path, stream) = (nil, FileDescriptor(rawValue: descriptor))
     guard isatty(descriptor) == 0 else {
       throw CommandFailure(
-        "\(self.name) is a terminal, and the output is binary: redirect it, or name a file",
+        "\(self.name) is a terminal, and the output is binary: redirect it, or specify a file",
         status: .usage)
     }
   }
@@ -44,7 +44,7 @@ package final class Destination {
   /// The path to replace, for a file that is read again later and so cannot be a stream.
   package static func regularFile(_ name: String) throws(CommandFailure) -> String {
     guard case .file(let path) = try kind(of: name) else {
-      throw CommandFailure("\(name) is not a regular file: name one", status: .usage)
+      throw CommandFailure("\(name) is not a regular file: specify a regular file", status: .usage)
     }
     return path
   }
@@ -54,7 +54,7 @@ package final class Destination {
     do {
       try stream?.writeAll(bytes)
     } catch {
-      throw CommandFailure("cannot write \(name): \(error); what it has received is incomplete")
+      throw CommandFailure("cannot write \(name): \(error); the output is incomplete")
     }
   }
 
@@ -76,7 +76,8 @@ package final class Destination {
   private static func kind(of name: String) throws(CommandFailure) -> Kind {
     guard name != "-" else { return .descriptor(STDOUT_FILENO) }
     guard !name.isEmpty else {
-      throw CommandFailure("the file name is empty: is a shell variable unset?", status: .usage)
+      throw CommandFailure(
+        "the file name is empty; check for an unset shell variable", status: .usage)
     }
     // The kernel goes first: it refuses loops, and links that fs.protected_symlinks forbids.
     var status = stat()
@@ -84,7 +85,7 @@ package final class Destination {
       throw failure(name, Errno(rawValue: errno))
     }
     guard FileKind.of(name) != .directory, !name.hasSuffix("/") else {
-      throw CommandFailure("\(name) is a directory: name a file in it", status: .usage)
+      throw CommandFailure("\(name) is a directory: specify a file in it", status: .usage)
     }
     var path = FilePath(name)
     for _ in 0..<Limits.symbolicLinks {
@@ -93,7 +94,7 @@ package final class Destination {
         FileKind.of(folder) == .directory, let last = path.lastComponent?.string
       else {
         throw CommandFailure(
-          "cannot write \(name): there is no directory \(parent)", status: .usage)
+          "cannot write \(name): directory \(parent) does not exist", status: .usage)
       }
       // /dev/stdout and /dev/fd/3 lead here. Whoever opened the file waits for the data in it, not
       // in another one of its name.

@@ -7,12 +7,12 @@ package enum Paths {
   package static func absolute(_ path: String) throws(CommandFailure) -> String {
     guard !path.isEmpty else {
       throw CommandFailure(
-        "the directory name is empty: is a shell variable unset?", status: .usage)
+        "the directory name is empty; check for an unset shell variable", status: .usage)
     }
     let given = FilePath(path)
     guard !given.isAbsolute else { return given.lexicallyNormalized().string }
     guard let working = getcwd(nil, 0) else {
-      throw CommandFailure("the working directory is gone: name an absolute path")
+      throw CommandFailure("the working directory no longer exists; specify an absolute path")
     }
     defer { free(working) }
     return FilePath(String(cString: working)).pushing(given).lexicallyNormalized().string

@@ -84,13 +84,15 @@ package struct TextInput: ~Copyable {
       encoding = mark.encoding
     } else if declared == nil, let likely = TextEncoding.unmarked(start) {
       throw CommandFailure(
-        "\(name) looks like \(likely.name) without a byte-order mark: convert it with iconv -f "
-          + "\(likely.name) -t UTF-8; load does that itself with --encoding \(likely.name)")
+        "\(name) looks like \(likely.name) without a byte-order mark: convert it with iconv "
+          + "-f \(likely.name) -t UTF-8, or run load with --encoding \(likely.name)"
+      )
     }
     guard encoding != .utf8 else { return }
     decoder = TextDecoder(encoding)
     guard decoder != nil else {
-      throw CommandFailure("\(name) is \(encoding.name), which this system cannot read")
+      throw CommandFailure(
+        "\(name) is encoded in \(encoding.name), which this system cannot decode")
     }
   }
 }

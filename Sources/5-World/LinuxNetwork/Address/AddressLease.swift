@@ -45,7 +45,8 @@ package final class AddressLease {
     guard address.family == .v6 else { return }
     for _ in 0..<Limits.arrivalLooks {
       do throws(NetworkFault) {
-        let route = try socket.ask(RouteMessages.route(to: address), "look for the address' route")
+        let route = try socket.ask(
+          RouteMessages.route(to: address), "look up the route to the address")
         if RouteMessages.isLocal(route) { return }
       } catch .refused(_, ENETUNREACH), .refused(_, EHOSTUNREACH) {
         // No route at all, so far.

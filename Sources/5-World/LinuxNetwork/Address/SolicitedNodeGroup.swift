@@ -12,12 +12,12 @@ final class SolicitedNodeGroup {
   /// Joins on the interface, until the end of this value.
   init(of address: IPAddress, on interface: NetworkInterface) throws(NetworkFault) {
     descriptor = socket(AF_INET6, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    guard descriptor >= 0 else { throw .system("socket of a group", errno) }
+    guard descriptor >= 0 else { throw .system("open a multicast socket", errno) }
     // linux/in6.h, struct ipv6_mreq: the group, the interface; IPV6_ADD_MEMBERSHIP is 20.
     let request = Self.group(of: address) + ByteOrder.host(interface.index)
     let code = setsockopt(
       descriptor, Int32(IPPROTO_IPV6), 20, request, socklen_t(request.count))
-    guard code == 0 else { throw .system("join the address' group", errno) }
+    guard code == 0 else { throw .system("join the address's multicast group", errno) }
   }
 
   deinit { close(descriptor) }

@@ -46,7 +46,7 @@ package enum Connections {
       Int32(RouteMessages.code(of: family)),
       Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue),
       Int32(IPPROTO_RAW))
-    guard descriptor >= 0 else { throw .system("raw socket", errno) }
+    guard descriptor >= 0 else { throw .system("open a raw socket", errno) }
     defer { close(descriptor) }
     for flow in flows {
       let packet = TickleSegment.bytes(to: flow)

@@ -9,7 +9,7 @@ enum GateTrial {
   static func run() -> (tier: HostReport.Tier, finding: HostReport.Finding) {
     do throws(NetworkFault) {
       let (guardsEgress, slop) = try build()
-      let cost = "closes \(slop.milliseconds) ms before the end of a lease"
+      let cost = "blocks the VIP \(slop.milliseconds) ms before its lease expires"
       return guardsEgress
         ? (
           .gateAndLifetime,
@@ -20,8 +20,9 @@ enum GateTrial {
           .init(
             subject: "gate", weight: .caution,
             remark:
-              "nf_tables, ingress only (egress needs Linux 5.16): what this host sends from the "
-              + "address is not blocked; \(cost)")
+              "nf_tables, ingress only (egress needs Linux 5.16): outgoing traffic from the "
+              + "VIP is not blocked; \(cost)"
+          )
         )
     } catch {
       switch error {
@@ -36,20 +37,22 @@ enum GateTrial {
           .init(
             subject: "gate", weight: .caution,
             remark:
-              "this kernel cannot install the nftables fence (\(error)), so failover waits whole "
-              + "seconds for the address to expire; enable nf_tables with its netdev family")
+              "the nftables fence test failed (\(error)); without the fence, failover waits "
+              + "several seconds for the address to expire. The fence requires nf_tables with "
+              + "the netdev family"
+          )
         )
       }
     }
   }
 
   private static func build() throws(NetworkFault) -> (guardsEgress: Bool, slop: TimeSpan) {
-    guard let nobody else { throw .unsupported("address of documentation") }
+    guard let nobody else { throw .unsupported("use the test address 192.0.2.1") }
     let gate = try Gate(for: nobody, on: .loopback(), clocks: GateOpening.Reading.now)
     defer { try? gate.uninstall() }
     try gate.install()
     guard try gate.open(until: BootClock.now() + .seconds(1)) else {
-      throw .unsupported("open the gate for a second: this host is too slow")
+      throw .unsupported("update the fence within 1 s; retry when the host is less busy")
     }
     return (gate.guardsEgress, gate.slop)
   }

@@ -20,14 +20,16 @@ extension HostReport {
     let others = links.filter { $0.mayAnswer && $0.index != index }
     let names = others.compactMap { NetworkInterface.name(of: $0.index) }
     if names.isEmpty {
-      return .init(subject: subject, weight: .good, remark: "none can answer ARP for the address")
+      return .init(
+        subject: subject, weight: .good, remark: "no other interface can answer ARP for the VIP")
     }
     guard others.count < Limits.mostInterfaces else {
       return .init(
         subject: subject, weight: .caution,
         remark:
-          "\(others.count) can answer ARP for the address, too many for the nftables fence: set "
-          + "net.ipv4.conf.all.arp_ignore=1")
+          "\(others.count) other interfaces can answer ARP for the VIP, too many for the "
+          + "nftables fence: set net.ipv4.conf.all.arp_ignore=1"
+      )
     }
     return .init(
       subject: subject, weight: .good,
@@ -55,8 +57,9 @@ extension HostReport {
       return .init(
         subject: subject, weight: .caution,
         remark:
-          "systemd-networkd manages \(interface) and drops addresses it does not know when it "
-          + "restarts: set KeepConfiguration=static there; the leader restores a removed VIP"
+          "systemd-networkd manages \(interface) and drops unmanaged addresses when it "
+          + "restarts: set KeepConfiguration=static in its .network file; the leader restores "
+          + "a removed VIP"
       )
     }
     if access("/run/NetworkManager/devices/\(index)", F_OK) == 0,
@@ -65,9 +68,12 @@ extension HostReport {
       return .init(
         subject: subject, weight: .caution,
         remark:
-          "NetworkManager manages \(interface) and may drop addresses that it does not know; the "
-          + "leader restores a removed VIP")
+          "NetworkManager manages \(interface) and may drop unmanaged addresses; the leader "
+          + "restores a removed VIP"
+      )
     }
-    return .init(subject: subject, weight: .good, remark: "none that would remove addresses")
+    return .init(
+      subject: subject, weight: .good, remark: "no network manager that removes addresses was found"
+    )
   }
 }

@@ -81,8 +81,9 @@ package struct HostReport: Hashable, Sendable {
       : .init(
         subject: "capabilities", weight: .unknown,
         remark:
-          "this process lacks \(missing.joined(separator: " and ")); vipguard needs both, and so "
-          + "does a full report: run as root")
+          "this process lacks \(missing.joined(separator: " and ")); run as root for a full "
+          + "report (vipguard needs CAP_NET_ADMIN and CAP_NET_RAW)"
+      )
   }
 
   /// SOCK_DESTROY of a socket that cannot exist says whether the kernel can do it at all.
@@ -112,13 +113,16 @@ package struct HostReport: Hashable, Sendable {
       let address = "Ethernet \(interface.hardwareAddress)"
       if !interface.isUp {
         return [
-          .init(subject: name, weight: .caution, remark: "\(address), but down: ip link set up")
+          .init(
+            subject: name, weight: .caution,
+            remark: "\(address), but the link is down; enable it with ip link set")
         ]
       }
       return [
         .init(
           subject: name, weight: interface.hasCarrier ? .good : .caution,
-          remark: interface.hasCarrier ? address : "\(address), but without a carrier")
+          remark: interface.hasCarrier
+            ? address : "\(address), but the link has no carrier; check the cable and switch port")
       ]
     } catch .noSuchInterface {
       return [.init(subject: name, weight: .fatal, remark: "no such interface: see ip link")]
@@ -137,7 +141,7 @@ package struct HostReport: Hashable, Sendable {
     do throws(NetworkFault) {
       let entries = try ConfiguredAddress.all(of: address, by: NetlinkSocket(.route))
       guard let entry = entries.first else {
-        return .init(subject: subject, weight: .good, remark: "not on this host now")
+        return .init(subject: subject, weight: .good, remark: "not currently assigned to this host")
       }
       return entry.isOurs
         ? .init(subject: subject, weight: .good, remark: "held by Quoin on this host")

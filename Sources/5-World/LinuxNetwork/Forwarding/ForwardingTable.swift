@@ -48,7 +48,7 @@ package struct ForwardingTable {
       addFilter(forwarding, to: &batch)
       addTranslation(forwarding, to: &batch)
     }
-    try socket.opened().request(batch.messages, "install the balancer")
+    try socket.opened().request(batch.messages, "install the load balancer rules")
   }
 
   private func addFilter(_ forwarding: Forwarding, to batch: inout TableBatch) {

@@ -49,7 +49,7 @@ package final class Gate {
     socket = try shared.opened()
     var resolution = timespec()
     guard clock_getres(CLOCK_MONOTONIC_COARSE, &resolution) == 0 else {
-      throw .system("read the length of a jiffy", errno)
+      throw .system("read the kernel's timer resolution", errno)
     }
     tick = .nanoseconds(UInt64(resolution.tv_nsec))
   }
@@ -58,12 +58,12 @@ package final class Gate {
   /// that there is no instant without a gate. Call it before the address is added.
   package func install() throws(NetworkFault) {
     do {
-      try socket.request(rules.install(withEgress: true).messages, "install the gate")
+      try socket.request(rules.install(withEgress: true).messages, "install the nftables fence")
       guardsEgress = true
     } catch .unsupported {
       // Kernels before 5.16 know no egress hook: EOPNOTSUPP. Any other refusal may pass, and must
       // not cost the gate one of its sides for good.
-      try socket.request(rules.install(withEgress: false).messages, "install the gate")
+      try socket.request(rules.install(withEgress: false).messages, "install the nftables fence")
       guardsEgress = false
     }
     // The first opening should already know what a call costs here.
@@ -90,12 +90,12 @@ package final class Gate {
 
   /// The second half of `open`; a process may freeze before it for any length of time.
   func send(_ opening: GateOpening) throws(NetworkFault) {
-    try send(rules.open(opening), "open the gate")
+    try send(rules.open(opening), "open the nftables fence")
   }
 
   /// Shuts the gate now. That it is shut already is success.
   package func shut() throws(NetworkFault) {
-    try send(rules.shut(), "shut the gate")
+    try send(rules.shut(), "close the nftables fence")
   }
 
   /// Removes the gate; the address must be gone. That there is none is success.
@@ -113,7 +113,7 @@ package final class Gate {
     _ rules: GateRules, by socket: NetlinkSocket
   ) throws(NetworkFault) -> Bool {
     do {
-      try socket.request(rules.uninstall().messages, "remove the gate")
+      try socket.request(rules.uninstall().messages, "remove the nftables fence")
       return true
     } catch .refused(_, ENOENT) {
       return false

@@ -19,13 +19,13 @@ final class NetlinkSocket {
     descriptor = socket(
       AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue),
       family.rawValue)
-    guard descriptor >= 0 else { throw .system("netlink socket", errno) }
+    guard descriptor >= 0 else { throw .system("open a netlink socket", errno) }
     // struct sockaddr_nl: family, padding, port (the kernel chooses), groups.
     let address =
       ByteOrder.host(UInt16(AF_NETLINK)) + [0, 0] + ByteOrder.host(UInt32(0))
       + ByteOrder.host(groups)
     guard withSocketAddress(address, { bind(descriptor, $0, $1) }) == 0 else {
-      throw .system("netlink bind", errno)
+      throw .system("bind a netlink socket", errno)
     }
   }
 

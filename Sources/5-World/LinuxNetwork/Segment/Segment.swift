@@ -33,7 +33,7 @@ package final class Segment {
     // Protocol 0 hears nothing yet, so that no frame comes before the filter.
     descriptor = socket(
       AF_PACKET, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
-    guard descriptor >= 0 else { throw .system("packet socket", errno) }
+    guard descriptor >= 0 else { throw .system("open a packet socket", errno) }
     try PacketFilter(for: address).attach(to: descriptor)
     let etherType =
       switch address.family {
@@ -45,7 +45,7 @@ package final class Segment {
       ByteOrder.host(UInt16(AF_PACKET)) + ByteOrder.network(etherType)
       + ByteOrder.host(interface.index) + [UInt8](repeating: 0, count: 12)
     guard withSocketAddress(place, { bind(descriptor, $0, $1) }) == 0 else {
-      throw .system("listen on the segment", errno)
+      throw .system("listen for ARP and NDP packets", errno)
     }
   }
 
@@ -85,7 +85,7 @@ package final class Segment {
         let code = errno
         if code == EINTR { continue }
         if code == EAGAIN || code == ENETDOWN { break }
-        throw .system("listen on the segment", code)
+        throw .system("listen for ARP and NDP packets", code)
       }
       if let event = event(in: Array(buffer[..<count])) { events.append(event) }
     }

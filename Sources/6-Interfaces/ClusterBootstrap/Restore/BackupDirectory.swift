@@ -26,8 +26,8 @@ package struct BackupDirectory {
   package func state(overwritesKeys: Bool) async throws -> State {
     let state = try await read()
     guard let known = state.completeUntil else { return state }
-    let missing = state.missingUntil.map { "the files from then to \($0.utc) are missing" }
-    let epoch = state.hasLaterEpoch ? " of epoch \(state.descriptor.cluster.epoch)" : ""
+    let missing = state.missingUntil.map { "the files from that time to \($0.utc) are missing" }
+    let epoch = state.hasLaterEpoch ? " of recovery epoch \(state.descriptor.cluster.epoch)" : ""
     let end = "the backups\(epoch) end at \(known.utc)"
     guard let at else {
       guard let missing else { return state }
@@ -37,25 +37,25 @@ package struct BackupDirectory {
     }
     // Their last second is known in part: enough to look at, not enough to overwrite keys with.
     guard !overwritesKeys, at.second == known.second else {
-      let cause = missing ?? "nothing in \(directory) shows that they ran after that"
+      let cause = missing ?? "\(directory) has no sign of later backups"
       let newest = missing == nil ? ", or leave out --at for the newest state" : ""
       throw CommandFailure("\(end): \(cause). Choose an earlier time\(newest); nothing was changed")
     }
-    monitor.warn("\(end): later writes are not in them")
+    monitor.warn("\(end): later writes are not included")
     return state
   }
 
   private func read() async throws -> Reader.State {
     guard FileKind.of(directory) == .directory else {
       throw CommandFailure(
-        "\(directory) is not a directory; a single snapshot is for kvctl snapshot restore",
+        "\(directory) is not a directory; to restore a single snapshot, use kvctl snapshot restore",
         status: .usage)
     }
     let reader = try await open()
     do throws(Reader.Fault) {
       return try reader.state(at: at) { name in
         let store = try? SnapshotSource("\(directory)/\(name)", monitor: monitor).load()
-        if store == nil { monitor.warn("\(name) is damaged, and is skipped") }
+        if store == nil { monitor.warn("skipping corrupt file \(name)") }
         return store
       }
     } catch {
@@ -75,7 +75,7 @@ package struct BackupDirectory {
     let lastSign = time_t(clamping: reader.lastHeartbeat?.second ?? 0)
     let isRunning = reader.lastHeartbeat == nil || time(nil) - lastSign < 120
     while isRunning, reader.lastHeartbeat?.second ?? 0 <= at.second, time(nil) < deadline {
-      if !isWaiting { monitor.warn("waiting for the node to back up \(at.utc)") }
+      if !isWaiting { monitor.warn("waiting for the node to back up its log through \(at.utc)") }
       isWaiting = true
       try await Task.sleep(for: .milliseconds(500))
       reader = try Reader(files)
@@ -85,16 +85,20 @@ package struct BackupDirectory {
 
   private func sentence(_ error: Reader.Fault) -> String {
     switch error {
-    case .empty: "\(directory) has no snapshot that can be read: name the directory of backup.to"
+    case .empty:
+      "\(directory) contains no readable snapshot; specify the directory configured as backup.to"
     case .severalClusters:
-      "\(directory) has backups of several clusters, as the second part of each name says: move "
-        + "those of one to a directory of their own"
+      "\(directory) contains backups of several clusters (the cluster ID is the second part "
+        + "of each file name); move each cluster's files to a separate directory"
     case .tooEarly(let oldest): "the backups begin at \(oldest.utc): choose a later time"
     case .gap(let after, let until):
       "the backups have a gap from \(after.utc) \(until.map { "to \($0.utc)" } ?? "on"): choose "
         + "another time with --at, or add another node's files"
     case .damaged(let name):
-      "\(name) is damaged, or of a newer version: take another copy of it, or choose another time"
+      """
+      \(name) is corrupt or was written by a newer version; use another copy of it, or choose \
+      another time
+      """
     }
   }
 }

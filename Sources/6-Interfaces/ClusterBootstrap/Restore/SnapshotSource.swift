@@ -28,12 +28,12 @@ package struct SnapshotSource {
     let absolute = FilePath(try Paths.absolute(path))
     self.path = path
     guard FileKind.of(absolute.string) != .directory else {
-      throw CommandFailure("\(path) is a directory: name a snapshot in it", status: .usage)
+      throw CommandFailure("\(path) is a directory: specify a snapshot file in it", status: .usage)
     }
     let kind = FileKind.of(absolute.string)
     guard kind != .stream, kind != .nothing || path != "-" else {
       throw CommandFailure(
-        "\(path) is not a regular file: write the snapshot to one first", status: .usage)
+        "\(path) is not a regular file: save the snapshot to a file first", status: .usage)
     }
     name = absolute.lastComponent?.string ?? ""
     // The other files of a backup directory have a snapshot's frame.
@@ -96,7 +96,7 @@ package struct SnapshotSource {
 
   private func damaged(_ finding: String) -> LogFault {
     .damaged(
-      Damage(path: name, offset: 0, finding: finding, remedy: "take another copy of the snapshot"))
+      Damage(path: name, offset: 0, finding: finding, remedy: "use another copy of the snapshot"))
   }
 
   /// What went wrong with the file at `path`, for people.
@@ -106,8 +106,9 @@ package struct SnapshotSource {
       CommandFailure("\(path) is not a snapshot file", status: .usage)
     case .damaged(let damage):
       CommandFailure(
-        "\(path) is damaged at byte \(damage.offset): \(damage.finding); take another copy of it, "
-          + "or save a new one")
+        "\(path) is corrupt at byte \(damage.offset): \(damage.finding); use another copy of "
+          + "it, or save a new one"
+      )
     case .unsupportedVersion(_, let found, let supported):
       CommandFailure(
         "\(path) has format version \(found), but this binary supports \(supported): run the "

@@ -155,7 +155,7 @@ extension DocumentCall: CallOutput {
 
   func abort() {
     (pieces, deferred) = ([], nil)
-    end(Status(.unavailable, "the client does not read its responses"))
+    end(Status(.unavailable, "the client is not reading responses fast enough"))
   }
 
   func end(_ status: Status) {

@@ -43,7 +43,7 @@ extension MessageForm.Field {
       }
       let (at, name) = (json.offset, try json.readString())
       guard let choice = names.firstIndex(where: { "\($0)" == name }) else {
-        throw .expected("a name that '\(self.name)' has", at: at)
+        throw .expected("a valid value for '\(self.name)'", at: at)
       }
       writer.writeElement(number, UInt64(choice))
     case .message(let form):

@@ -17,8 +17,9 @@ extension Status {
   /// One page does not hold all who stand at a lock, so the holder may be missing from it.
   static let queueTooLong = Status(
     .resourceExhausted,
-    "the keys under this name are too many or too large to find the holder; use a name under "
-      + "which no data is stored")
+    "cannot determine the holder: too many or too large keys under this name; use a name "
+      + "that is not a prefix of other data"
+  )
   static let noSuchLease = etcd(.notFound, "requested lease not found")
   static let leaseExists = etcd(.failedPrecondition, "lease already exists")
   static let longLease = etcd(.outOfRange, "too large lease TTL")
@@ -51,8 +52,9 @@ extension Status {
       + "bytes; nothing was written; split the transaction")
   static let tooManyConflicts = Status(
     .aborted,
-    "other clients changed a key that ignore_value, ignore_lease or a lease comparison depends on "
-      + "during each of \(Limits.writeAttempts) attempts; nothing was written; try again")
+    "all \(Limits.writeAttempts) attempts conflicted with concurrent changes to a key used "
+      + "by ignore_value, ignore_lease or a lease comparison; nothing was written; try again"
+  )
   static let compactedWhileReading = Status(
     .aborted,
     "history was compacted during each of \(Limits.readAttempts) attempts to read the range; "
@@ -123,7 +125,9 @@ extension Status {
     case .rights(let fault): self.init(fault)
     case .malformed:
       self = .init(
-        .unimplemented, "the cluster is on an old level: run `kvctl cluster upgrade` first")
+        .unimplemented,
+        "the cluster's feature level is too low for this request; run `kvctl cluster upgrade` first"
+      )
     }
   }
 

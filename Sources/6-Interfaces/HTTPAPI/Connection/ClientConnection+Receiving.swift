@@ -70,7 +70,7 @@ extension ClientConnection {
 
   var missingCertificate: Refusal? {
     guard server.security?.needsName == true, callerName == nil else { return nil }
-    let message = "this node requires a client certificate that names a user (tls.ask)"
+    let message = "this node requires a client certificate issued to a user (tls.ask)"
     return Refusal(.badRequest(message), status: 403)
   }
 
@@ -199,7 +199,7 @@ extension ClientConnection {
       do throws(Refusal) {
         try request.bound(body.readableBytes + part.readableBytes, server.limits)
         guard server.gauges.heldBytes + part.readableBytes <= server.limits.inFlightBytes else {
-          throw Refusal(.overloaded("too many bytes of requests are in flight; try again later"))
+          throw Refusal(.overloaded("too much request data is in flight; try again later"))
         }
         if body.readableBytes == 0 {
           body = part

@@ -59,7 +59,7 @@ struct RequestDecoder {
       case .chunkEnd:
         guard inbox.readableBytes >= 2 else { return nil }
         guard inbox.readInteger(as: UInt16.self) == 0x0d0a else {
-          throw .malformed("a chunk is longer than its size says")
+          throw .malformed("a chunk is longer than its declared size")
         }
         stage = .chunkSize
       case .trailer:
@@ -155,7 +155,7 @@ struct RequestDecoder {
       size = size << 4 | Int(digit)
     }
     for i in end..<line.count where !line[i].isFieldByte {
-      throw .malformed("a chunk's extension holds a control character")
+      throw .malformed("a chunk's extension contains a control character")
     }
     return size
   }

@@ -66,7 +66,8 @@ struct LeaseWish {
     }
     // The value of a place says how many slots there are.
     guard slots == 1 || value.isEmpty, !value.starts(with: "slots=".utf8) else {
-      throw .badRequest("value cannot be combined with several slots, or begin with slots=")
+      throw .badRequest(
+        "value cannot be set when slots is greater than 1, and must not begin with slots=")
     }
   }
 

@@ -60,7 +60,7 @@ struct MemberReader {
   }
 
   private func change() throws(ClientError) -> MembershipChange {
-    guard let id, id > 0 else { throw .badRequest("id must be a whole number from 1") }
+    guard let id, id > 0 else { throw .badRequest("id must be a positive integer") }
     guard let disk, let incarnation = DiskIncarnation(text: disk) else {
       throw .badRequest(
         "disk must be the disk ID from the new node's GET /v1/status, such as d1f2e")
@@ -70,7 +70,8 @@ struct MemberReader {
       clientAddress: try address("client", client))
     guard let replaced else { return isLearner ? .addLearner(member) : .add(member) }
     guard !isLearner else {
-      throw .badRequest("give learner or replace, not both: a voter's replacement becomes a voter")
+      throw .badRequest(
+        "specify learner or replace, not both: the replacement for a voter is always a voter")
     }
     guard replaced != id else {
       throw .badRequest(
@@ -88,7 +89,7 @@ struct MemberReader {
       address = try HostPort(parsing: text)
       guard address.fitsDNS else { throw .host }
     } catch {
-      let hint = error == .host ? ", an IPv6 address in brackets" : ""
+      let hint = error == .host ? ", with an IPv6 address in brackets" : ""
       throw .badRequest("\(name) must be host:port\(hint)")
     }
     guard text.utf8.count <= Limits.memberAddressBytes else {

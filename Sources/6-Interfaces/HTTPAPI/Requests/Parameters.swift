@@ -58,7 +58,7 @@ struct Parameters {
   func revision(_ parameter: Parameter) throws(ClientError) -> Revision? {
     guard let number = try number(parameter) else { return nil }
     guard number < 1 << 63 else {
-      throw .badRequest("\(parameter.name) is larger than any revision")
+      throw .badRequest("\(parameter.name) exceeds the maximum revision")
     }
     return Revision(number)
   }

@@ -20,7 +20,7 @@ extension Refusal {
     .overloaded("too many snapshot downloads on this node; retry later"))
   static let noSuchSnapshot = Refusal(
     ClientError(
-      .notFound, "this node does not have that snapshot: POST /v1/snapshot makes a new one",
+      .notFound, "this node does not have that snapshot; create a new one with POST /v1/snapshot",
       outcome: .notApplied, retryable: false))
 }
 
@@ -45,7 +45,7 @@ extension ClientError {
 extension ClientError {
   /// - Parameter meant: a path that there is.
   static func noSuchRoute(_ meant: String?) -> ClientError {
-    let hint = meant.map { "did you mean \($0)?" } ?? "GET / lists them"
+    let hint = meant.map { "did you mean \($0)?" } ?? "GET / lists all routes"
     return ClientError(
       .notFound, "there is no such path; \(hint)", outcome: .notApplied, retryable: false)
   }

@@ -92,7 +92,7 @@ extension KeyRange {
         throw .badRequest("start must sort before end")
       }
       self.init(start: first, end: .before(end))
-    case (_?, _, _): throw .badRequest("give prefix, or start and end, not both")
+    case (_?, _, _): throw .badRequest("specify prefix, or start and end, not both")
     }
   }
 }

@@ -43,7 +43,7 @@ struct RequestFields {
     }
     let value = line.extracting(line.trimmed((colon + 1)..<line.count))
     for i in value.indices where !value[i].isFieldByte {
-      throw .malformed("a header holds a control character")
+      throw .malformed("a header contains a control character")
     }
     try heed(line.extracting(0..<colon), value)
   }
@@ -55,7 +55,9 @@ struct RequestFields {
     case .old: expectsContinue = false
     case .current:
       // RFC 9112, section 3.2: a request of 1.1 without exactly one Host is answered 400.
-      if host == nil { throw Refusal(.badRequest("a request of HTTP/1.1 needs one Host header")) }
+      if host == nil {
+        throw Refusal(.badRequest("an HTTP/1.1 request requires exactly one Host header"))
+      }
     }
   }
 
@@ -155,7 +157,7 @@ struct RequestFields {
   }
 
   private mutating func restrict(_ condition: Condition) {
-    if self.condition != nil { refuse("give one of If-Match and If-None-Match, once") }
+    if self.condition != nil { refuse("specify only one If-Match or If-None-Match header") }
     self.condition = condition
   }
 

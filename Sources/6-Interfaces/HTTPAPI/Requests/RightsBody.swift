@@ -51,13 +51,13 @@ struct RightsBody {
   func range() throws(ClientError) -> KeyRange {
     if let key = texts[.key] {
       guard texts[.prefix] == nil, texts[.start] == nil, texts[.end] == nil, !key.isEmpty else {
-        throw .badRequest("name the keys by one of key, prefix, or start and end")
+        throw .badRequest("specify only one of key, prefix, or start and end")
       }
       return .key(key)
     }
     guard
       let range = try KeyRange(prefix: texts[.prefix], start: texts[.start], end: texts[.end])
-    else { throw .badRequest("name the keys by key, prefix, or start and end") }
+    else { throw .badRequest("specify key, prefix, or start and end") }
     return range
   }
 

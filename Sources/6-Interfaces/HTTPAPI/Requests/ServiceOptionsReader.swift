@@ -67,7 +67,7 @@ struct ServiceOptionsReader {
       Set(options.group + [service.address]).count == options.group.count + 1
     else {
       throw .badRequest(
-        "group must name at most \(ServiceOptions.mostGrouped) further addresses, each once")
+        "group must list at most \(ServiceOptions.mostGrouped) additional addresses, each once")
     }
     (options.unit, options.balancer) = (try unit(of: service), try balancer(on: service.address))
     return options
@@ -89,8 +89,9 @@ struct ServiceOptionsReader {
     case nil, .program?: return ManagedUnit(name, stopSeconds: UInt8(milliseconds / 1000))
     case _:
       throw .badRequest(
-        "a standby does not run the unit, so a network check would always fail there: leave the "
-          + "check out, or use program:NAME")
+        "network checks cannot be used with a unit, because standby nodes do not run it; "
+          + "omit the check, or use program:NAME"
+      )
     }
   }
 

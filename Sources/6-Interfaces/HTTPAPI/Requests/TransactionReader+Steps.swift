@@ -33,7 +33,8 @@ extension TransactionReader {
     put.key = key
     guard created != nil || version != nil else { return put }
     guard let created, let version, created > 1, version > 0 else {
-      throw .bad("a put takes create_revision (from 2) and version (from 1) together, or neither")
+      throw .bad(
+        "a put must specify both create_revision (at least 2) and version (at least 1), or neither")
     }
     put.origin = KeyOrigin(createRevision: Revision(created), version: version)
     return put
@@ -54,8 +55,8 @@ extension TransactionReader {
     switch (range == .all, isAll) {
     case (true, true), (false, false): break
     case (true, false):
-      throw .bad("this would delete every key: add \"all\":true to confirm, or give a prefix")
-    case (false, true): throw .bad("give \"all\":true, or a key range, not both")
+      throw .bad("this would delete every key: add \"all\":true to confirm, or specify a prefix")
+    case (false, true): throw .bad("specify \"all\":true, or a key range, not both")
     }
     return Delete(range: range, wantsPrevious: wantsPrevious)
   }
@@ -131,6 +132,6 @@ struct RangeMembers {
     } catch {
       throw .refused(error)
     }
-    throw .bad("give key, prefix, or start and end")
+    throw .bad("specify key, prefix, or start and end")
   }
 }

@@ -84,7 +84,7 @@ extension Request {
   fileprivate func level(_ name: String) throws(ClientError) -> Level? {
     guard let number = try number(name) else { return nil }
     guard let code = UInt8(exactly: number), code > 0 else {
-      throw .badRequest("unknown cluster level \(number)")
+      throw .badRequest("unknown cluster feature level \(number)")
     }
     return Level(code)
   }

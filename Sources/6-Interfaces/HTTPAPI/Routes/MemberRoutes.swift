@@ -45,7 +45,7 @@ enum MemberRoutes {
 
   private static func member(of request: Request) throws(ClientError) -> NodeID {
     guard let number = Decimal.read(request.key), number > 0 else {
-      throw .badRequest("a member ID must be a whole number from 1")
+      throw .badRequest("a member ID must be a positive integer")
     }
     return NodeID(number)
   }

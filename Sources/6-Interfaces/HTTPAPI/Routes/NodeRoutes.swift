@@ -102,7 +102,7 @@ extension NodeCondition {
 
 extension ClientError {
   fileprivate static let noSuchCheck = ClientError(
-    .notFound, "there is no such check; GET / lists them with the routes", outcome: .notApplied,
+    .notFound, "unknown check; GET / lists the available checks", outcome: .notApplied,
     retryable: false)
 }
 

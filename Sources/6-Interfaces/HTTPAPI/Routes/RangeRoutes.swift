@@ -66,8 +66,8 @@ enum RangeRoutes {
     switch (range == .all, try request.parameters.flag(.all)) {
     case (true, true), (false, false): break
     case (true, false):
-      throw .badRequest("this would delete every key: add all=true to confirm, or give a prefix")
-    case (false, true): throw .badRequest("give all=true, or a key range, not both")
+      throw .badRequest("this would delete every key: add all=true to confirm, or specify a prefix")
+    case (false, true): throw .badRequest("specify all=true, or a key range, not both")
     }
     let wantsPrevious = try request.parameters.flag(.prev)
     let delete = Delete(range: range, wantsPrevious: wantsPrevious)

@@ -25,7 +25,7 @@ enum SnapshotRoutes {
       let position = LogPosition(term: Term(term), index: LogIndex(index))
       return SnapshotWish(position: position, offset: offset)
     case (nil, _), (_, nil):
-      throw .badRequest("give both term and index, or neither for the latest snapshot")
+      throw .badRequest("specify both term and index, or neither for the latest snapshot")
     }
   }
 }

@@ -20,7 +20,9 @@ enum WatchRoutes {
   private static func watch(_ request: Request, _: Limits) throws(ClientError) -> Route.Question {
     let parameters = request.parameters
     let (puts, deletes) = (try parameters.flag(.putsOnly), try parameters.flag(.deletesOnly))
-    guard !puts || !deletes else { throw .badRequest("give puts_only or deletes_only, not both") }
+    guard !puts || !deletes else {
+      throw .badRequest("specify puts_only or deletes_only, not both")
+    }
     // A browser that comes back says what it has seen; the address still says where it began.
     let seen = request.fields.reservations?.lastEvent
     let start = try parameters.revision(.from)
@@ -39,7 +41,7 @@ enum WatchRoutes {
   private static func range(of request: Request) throws(ClientError) -> KeyRange {
     guard let key = request.parameters[.key] else { return try request.range() ?? .all }
     guard try request.range() == nil, !key.isEmpty else {
-      throw .badRequest("give key, or prefix, or start and end")
+      throw .badRequest("specify one of key, prefix, or start and end")
     }
     return .key(key)
   }

@@ -103,7 +103,7 @@ enum WebSessionRoutes {
     _ request: Request, _ limits: Limits
   ) throws(ClientError) -> Route.Question {
     guard let user = request.parameters[.user], !user.isEmpty else {
-      throw .badRequest("give user=NAME, whose sessions are to be deleted")
+      throw .badRequest("specify the user whose sessions to delete with user=NAME")
     }
     return try request.serve(limits) {
       WebSessionService($0, request.writeOptions).endAll(of: user, $1)

@@ -34,7 +34,7 @@ struct AttemptFailure: Error, Sendable {
     switch failure {
     case .notSent(let why):
       error = ClientError(
-        .connectionLost, "\(why); check that the cluster runs (kvctl status)",
+        .connectionLost, "\(why); check that the cluster is running (kvctl status)",
         outcome: .notApplied, retryable: true)
     case .tlsRejected(let why):
       // Retryable, because other nodes have other certificates.
@@ -74,7 +74,7 @@ struct AttemptFailure: Error, Sendable {
     switch fault {
     case .malformed(let why):
       error = ClientError(
-        .internalError, "the reply of \(endpoint) cannot be read: \(why)", outcome: .unknown,
+        .internalError, "cannot parse the response from \(endpoint): \(why)", outcome: .unknown,
         retryable: true)
     }
   }

@@ -80,7 +80,7 @@ extension ReplyReader {
   }
 
   static func required<Value>(_ value: Value?, _ name: String) throws(JSONFault) -> Value {
-    guard let value else { throw .expected("the member '\(name)'", at: 0) }
+    guard let value else { throw .expected("the field '\(name)'", at: 0) }
     return value
   }
 }

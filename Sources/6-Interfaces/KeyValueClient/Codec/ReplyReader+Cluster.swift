@@ -40,7 +40,7 @@ extension ReplyReader {
   static func level(_ scanner: inout JSONScanner) throws(JSONFault) -> Level {
     let start = scanner.offset
     guard let code = UInt8(exactly: try scanner.readUInt64()) else {
-      throw .expected("a level", at: start)
+      throw .expected("a feature level", at: start)
     }
     return Level(code)
   }

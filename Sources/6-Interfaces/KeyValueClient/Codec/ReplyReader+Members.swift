@@ -92,7 +92,7 @@ extension ReplyReader {
   ) throws(JSONFault) -> DiskIncarnation {
     let start = scanner.offset
     guard let disk = DiskIncarnation(text: try scanner.readString()) else {
-      throw .expected("the name of a disk", at: start)
+      throw .expected("a disk ID", at: start)
     }
     return disk
   }

@@ -305,7 +305,7 @@ extension Effect {
       .named where isUnknown && last.outcome != .applied:
       // A server that does not know says so itself.
       let isSaid = last.outcome == .unknown && failure.isFromServer
-      let advice = "; the write may have been applied: read before writing again"
+      let advice = "; the write may have been applied: check its result before retrying"
       return ClientError(
         last.code, last.message + (isSaid ? "" : advice), outcome: .unknown, retryable: false,
         leader: last.leader)

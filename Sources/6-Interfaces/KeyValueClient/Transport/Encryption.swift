@@ -25,7 +25,7 @@ package final class Encryption: Sendable {
       _ = try context(settings)
       return nil
     } catch NIOSSLError.failedToLoadPrivateKey {
-      return "the key does not belong to the client certificate"
+      return "the key does not match the client certificate"
     } catch NIOSSLError.failedToLoadCertificate {
       return "a certificate cannot be used for TLS"
     } catch {
@@ -80,7 +80,7 @@ package final class Encryption: Sendable {
     }
     if let certificate = settings.certificate {
       guard let key = settings.key else {
-        throw ExchangeFailure.notSent("a client's certificate needs its key")
+        throw ExchangeFailure.notSent("a client certificate requires its private key")
       }
       configuration.certificateChain = try certificates(certificate, "of this client").map {
         .certificate($0)
@@ -89,7 +89,7 @@ package final class Encryption: Sendable {
         configuration.privateKey = .privateKey(
           try NIOSSLPrivateKey(bytes: Array(key.utf8), format: .pem))
       } catch {
-        throw ExchangeFailure.notSent("the key of this client is not PEM, or is encrypted")
+        throw ExchangeFailure.notSent("the client key is not in PEM format, or is encrypted")
       }
     }
     return try NIOSSLContext(configuration: configuration)
@@ -150,7 +150,7 @@ extension Error {
     let text = "\(self)"
     func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
     if mentions("WRONG_VERSION_NUMBER", "HTTP_REQUEST") {
-      return "it does not speak TLS: use http://, and give no CA or client certificate"
+      return "it does not speak TLS: use http://, and omit the CA and client certificate"
     }
     if mentions("CERTIFICATE_VERIFY_FAILED") {
       return "its certificate has expired, or is not signed by a CA that this client trusts: "

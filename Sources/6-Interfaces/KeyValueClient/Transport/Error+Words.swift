@@ -10,7 +10,7 @@ extension SocketAddress {
     guard let address = ipAddress, address.hasPrefix("127.") || address == "::1", name != address,
       !name.contains("localhost")
     else { return "" }
-    return " (\(name) is \(address) on this machine: see /etc/hosts)"
+    return " (\(name) resolves to \(address) on this machine: see /etc/hosts)"
   }
 }
 
@@ -23,7 +23,9 @@ extension Error {
       if (error.dnsAError ?? error.dnsAAAAError) != nil, error.connectionErrors.isEmpty {
         return "the name does not resolve"
       }
-      guard let first = error.connectionErrors.first else { return "no address" }
+      guard let first = error.connectionErrors.first else {
+        return "the name resolves to no address"
+      }
       return first.error.inFewWords + first.target.loopbackHint(behind: error.host)
     case let error as IOError:
       return String(cString: strerror(error.errnoCode))

@@ -36,7 +36,7 @@ final class ExchangeHandler: ChannelDuplexHandler {
     }
     guard waiting.count < Limits.pipelined else {
       exchange.reply.fail(
-        ExchangeFailure.notSent("\(waiting.count) requests wait on one connection"))
+        ExchangeFailure.notSent("\(waiting.count) requests are already queued on this connection"))
       promise?.fail(ChannelError.operationUnsupported)
       return
     }

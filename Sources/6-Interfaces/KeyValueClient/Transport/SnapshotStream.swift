@@ -65,22 +65,28 @@ struct SnapshotStream {
   private func receive(
     _ parts: inout Inbound.AsyncIterator, _ take: (SnapshotPart) async throws -> Void
   ) async throws {
-    guard case .head(let head)? = try await next(&parts) else { throw lost("it sent no reply") }
+    guard case .head(let head)? = try await next(&parts) else {
+      throw lost("the server sent no response")
+    }
     guard head.status == .ok else { throw try await refusal(head, &parts) }
     let number = { (name: String) in head.headers.first(name: name).flatMap { UInt64($0) } }
     guard let term = number("x-snapshot-term"), let index = number("x-snapshot-index"),
       let size = number("x-snapshot-size")
-    else { throw lost("its reply does not say which snapshot it is") }
+    else { throw lost("the response does not identify the snapshot") }
     let position = LogPosition(term: Term(term), index: LogIndex(index))
     var reached = offset
     while case .body(let bytes)? = try await next(&parts) {
       let part = SnapshotPart(
         position: position, size: size, offset: reached, bytes: Bytes(bytes.readableBytesView))
       reached += UInt64(part.bytes.count)
-      guard reached <= size else { throw lost("it sent more than the \(size) bytes it announced") }
+      guard reached <= size else {
+        throw lost("the server sent more than the announced \(size) bytes")
+      }
       try await take(part)
     }
-    guard reached == size else { throw lost("it stopped after \(reached) of \(size) bytes") }
+    guard reached == size else {
+      throw lost("the download stopped after \(reached) of \(size) bytes")
+    }
   }
 
   private func next(

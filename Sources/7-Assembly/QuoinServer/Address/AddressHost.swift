@@ -54,7 +54,7 @@ final class AddressHost {
   private let loop: any EventLoop
   private let log: Logger
   private var link: GuardLink?
-  private var failure = "the guard has not responded yet"
+  private var failure = "vipguard has not responded yet"
   /// The guard's own explanation says more than the closed connection that follows it.
   private var isRejected = false
   private var claiming: Term?
@@ -85,7 +85,7 @@ final class AddressHost {
       link = try GuardLink(
         to: path, on: loop, heard: { [weak self] in self?.receive($0) },
         ended: { [weak self] in self?.disconnect($0) })
-      if !send(greeting) { disconnect("the guard accepts no messages") }
+      if !send(greeting) { disconnect("vipguard is not accepting messages") }
     } catch {
       isRejected = false
       disconnect(error.description)
@@ -124,7 +124,8 @@ final class AddressHost {
     leaveWill()
     guard !send(.claim(term, until: until)) else { return nil }
     claiming = nil
-    return .unavailable("the guard accepts no messages: is it frozen?")
+    return .unavailable(
+      "vipguard is not accepting messages; check whether the process is stopped or hung")
   }
 
   func renew(_ term: Term, until: Instant) {
@@ -149,7 +150,10 @@ final class AddressHost {
     releasing?.timer.cancel()
     let left = end.since(BootClock.now())
     let timer = loop.schedule(after: left) { [weak self] in
-      if left > .zero { self?.log.warning("the guard did not confirm a release within the lease") }
+      if left > .zero {
+        self?.log.warning(
+          "vipguard did not confirm the release of the address before the lease expired")
+      }
       self?.endRelease()
     }
     releasing = (term, done, timer)
@@ -204,7 +208,7 @@ final class AddressHost {
     case .conflict(let address, let host):
       conflicts += 1
       lastConflict = (host, BootClock.now())
-      log.error("another host, \(host), claims \(address): find it and remove the address")
+      log.error("another host, \(host), claims \(address): remove the address from that host")
     }
   }
 }

@@ -35,7 +35,7 @@ final class AdvanceListening {
   func start() -> EventLoopFuture<Void> {
     server.standBy(on: addresses).assumeIsolated().map { self.ended(nil) }.flatMapErrorThrowing {
       let cause = ($0 as? IOError).map { String(cString: strerror($0.errnoCode)) } ?? "\($0)"
-      self.ended("cannot listen on its port: \(cause)")
+      self.ended("cannot listen on the VIP's port: \(cause)")
     }.nonisolated()
   }
 

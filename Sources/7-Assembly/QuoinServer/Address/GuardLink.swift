@@ -31,7 +31,8 @@ final class GuardLink {
     let copy = dup(descriptor)
     guard copy >= 0 else {
       close(descriptor)
-      throw Fault(description: "no descriptor is left: \(String(cString: strerror(errno)))")
+      throw Fault(
+        description: "cannot open a socket to vipguard: \(String(cString: strerror(errno)))")
     }
     let this = NIOLoopBound(self, eventLoop: loop)
     NIOPipeBootstrap(group: loop)
@@ -53,7 +54,7 @@ final class GuardLink {
         case .success(let channel): self.channel = channel
         case .failure(let error):
           Glibc.close(copy)
-          self.end("the connection to the guard cannot be read: \(error)")
+          self.end("cannot read from vipguard: \(error)")
         }
       }
   }
@@ -91,7 +92,12 @@ final class GuardLink {
     do {
       return try GuardReply(packet: packet)
     } catch {
-      end("a message of the guard makes no sense: \(error); is it of another version?")
+      end(
+        """
+        invalid message from vipguard: \(error); check that vipguard and kvnode are the same \
+        version
+        """
+      )
       return nil
     }
   }
@@ -108,7 +114,7 @@ final class GuardLink {
     address.sun_family = sa_family_t(AF_UNIX)
     let name = Array(path.utf8)
     guard name.count < MemoryLayout.size(ofValue: address.sun_path) else {
-      throw Fault(description: "\(path) is too long for a socket")
+      throw Fault(description: "socket path \(path) is too long")
     }
     withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name) }
     let kind = SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue
@@ -129,8 +135,8 @@ final class GuardLink {
   private static func words(_ code: Int32, _ path: String) -> String {
     switch code {
     case ENOENT, ECONNREFUSED: "no vipguard listens at \(path) (vip.guard): start it"
-    case EACCES: "\(path) (vip.guard) is not for this user: start vipguard with --uid \(getuid())"
-    case EAGAIN: "the vipguard at \(path) answers nobody"
+    case EACCES: "permission denied on \(path) (vip.guard); start vipguard with --uid \(getuid())"
+    case EAGAIN: "vipguard at \(path) is not accepting connections"
     case _: "\(path) (vip.guard): \(String(cString: strerror(code)))"
     }
   }
@@ -150,10 +156,12 @@ final class GuardLink {
       link.heard(reply)
     }
 
-    func channelInactive(context: ChannelHandlerContext) { link.end("the guard is gone") }
+    func channelInactive(context: ChannelHandlerContext) {
+      link.end("vipguard closed the connection")
+    }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-      link.end("the connection to the guard broke: \(error)")
+      link.end("the connection to vipguard failed: \(error)")
     }
   }
 }

@@ -63,7 +63,7 @@ final class HookedAddress: NodeAddress {
   }
 
   private func checkProgram() {
-    let missing = "\(program) (vip.command) is no program that this user may run"
+    let missing = "\(program) (vip.command) is missing or not executable by this user"
     obstacle.becomes(Executable.isThere(program) ? listening?.complaint : missing, log, offer)
     nextCheck?.cancel()
     nextCheck = loop.schedule(after: Self.checkInterval) { [weak self] in self?.checkProgram() }
@@ -76,7 +76,10 @@ final class HookedAddress: NodeAddress {
     report.tier = .command
     report.remark =
       obstacle.reason
-      ?? "\(program) moves the VIP, without fencing: a frozen holder keeps it until the next claim"
+        ?? """
+        \(program) moves the VIP without fencing: a frozen node keeps the VIP until another node \
+        claims it
+        """
     report.heldTerm = pendingClaims == 0 ? term : nil
     report.leaseLeftMilliseconds = report.heldTerm.map { _ in
       leaseEnd.since(BootClock.now()).milliseconds
@@ -138,7 +141,7 @@ final class HookedAddress: NodeAddress {
     if left > .zero {
       expiry = loop.schedule(after: left) { self.watchLease() }
     } else if pendingClaims > 0 {
-      failClaim("\(program) was not done within the lease")
+      failClaim("\(program) did not finish before the lease expired")
     } else {
       log.error("the lease of term \(term.number) has expired")
       _ = release()
@@ -167,7 +170,7 @@ final class HookedAddress: NodeAddress {
       try Hook([program] + words, until: deadline, on: loop) { [log, program] outcome in
         if outcome == .failed { log.error("\(program) release failed") }
         if outcome == .timedOut {
-          log.error("\(program) release outlasted the lease, and was killed")
+          log.error("\(program) release did not finish before the lease expired and was killed")
         }
         done.succeed()
       }

@@ -56,7 +56,7 @@ final class AuditLog: AuditSink, Sendable {
     guard let dropped else { return }
     let count = lines.count
     if dropped > 0 {
-      let action = "\(dropped) events were not logged, because the disk was too slow"
+      let action = "\(dropped) audit events were not logged, because the disk was too slow"
       log.error("audit.file: \(action)")
       lines = Self.line(of: AuditEvent(user: nil, action: action, outcome: "dropped")) + lines
     }

@@ -51,9 +51,10 @@ struct Bootstrap: Sendable {
       guard try !hasCAOfSecret() else { return }
       log.warning(
         """
-        cluster.secret does not hold this cluster's CA, so a replica with an empty volume cannot \
-        rejoin: update it from kvctl ca export
-        """)
+        cluster.secret does not contain this cluster's CA, so a replica with an empty volume \
+        cannot rejoin: update it from kvctl ca export
+        """
+      )
     } catch {
       log.warning("a replica with an empty volume cannot rejoin: \(error)")
     }
@@ -87,10 +88,11 @@ struct Bootstrap: Sendable {
         reason =
           "cluster \(cluster) exists; its leader will admit this empty volume once a quorum is up"
       case .mismatch:
-        reason = "cannot found a cluster: node 1 has other cluster.founders or other ports"
+        reason =
+          "cannot bootstrap the cluster: cluster.founders or the ports differ from those of node 1"
       case .wait(let nodes):
         let causes = nodes.map { "node \($0.number) (\(found.failures[$0] ?? "not committed"))" }
-        reason = "waiting for all founders: " + causes.joined(separator: ", ")
+        reason = "waiting for all initial members: " + causes.joined(separator: ", ")
       }
       if reason != reported { log.notice("\(reason)") }
       reported = reason
@@ -104,7 +106,8 @@ struct Bootstrap: Sendable {
       throw StartFault.unusable("cluster.restore", reason: "\(error)")
     }
     if !state.store.asksWhoCalls {
-      log.warning("authentication is disabled in the backup, and so here: see kvctl auth enable")
+      log.warning(
+        "authentication is disabled because it was disabled in the backup; see kvctl auth enable")
     }
     return state
   }
@@ -152,7 +155,7 @@ struct Bootstrap: Sendable {
   private static func cause(of error: any Error) -> String {
     guard let message = (error as? ClientError)?.message else { return "\(error)" }
     guard !message.contains("certificate") else {
-      return "TLS failed: do all replicas have the same cluster.secret, and correct clocks?"
+      return "TLS failed; check that all replicas have the same cluster.secret and correct clocks"
     }
     return String(message.prefix { $0 != ";" })
   }
@@ -167,7 +170,9 @@ struct Bootstrap: Sendable {
       throw CommandFailure("it identifies as node \(node.id.number): its cluster.founders differ")
     }
     if let cluster = node.cluster { return .member(of: cluster) }
-    guard let state = node.founding else { throw CommandFailure("it is not a founder") }
+    guard let state = node.founding else {
+      throw CommandFailure("it is not an initial member (cluster.founders)")
+    }
     return .empty(try FoundingState(decoding: state))
   }
 
@@ -193,8 +198,9 @@ struct Bootstrap: Sendable {
         let running = try await cluster.status().cluster
         guard own ?? running == running else {
           throw CommandFailure(
-            "this volume has the data of cluster \(own ?? running), and the founders are in "
-              + "\(running); delete the volume")
+            "this volume contains data of cluster \(own ?? running), but the initial members "
+              + "belong to cluster \(running); delete the volume"
+          )
         }
         log.notice("joining cluster \(running)")
         try await cluster.addMember(replicas.own, on: disk, as: .voter)

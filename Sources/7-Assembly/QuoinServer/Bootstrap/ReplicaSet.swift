@@ -33,7 +33,8 @@ struct ReplicaSet: Sendable {
         .clusterFounders, hosts.joined(separator: ","), "1 to 9 distinct host names, without ports")
     }
     for key in [ConfigurationKey.tlsClients, .tlsMembers] where values[key] ?? "on" != "on" {
-      throw .contradiction(.clusterFounders, key, "replicas prove the secret over TLS")
+      throw .contradiction(
+        .clusterFounders, key, "replicas need TLS to authenticate with cluster.secret")
     }
     founderHosts = hosts
     ports = (
@@ -69,7 +70,11 @@ struct ReplicaSet: Sendable {
     guard let found else {
       throw .unusable(
         .nodeName, name,
-        "one of cluster.founders, a name that continues their numbering, or a node.id above theirs")
+        """
+        a name listed in cluster.founders or one that continues their numbering; otherwise set \
+        node.id higher than the IDs of the initial members
+        """
+      )
     }
     guard id == nil || id == "\(found.number)" else {
       throw .contradiction(.nodeID, .clusterFounders, "\(name) is node \(found.number)")

@@ -3,7 +3,10 @@ import Replica
 
 extension HistoryLimit {
   static let expected =
-    "an age such as 24h or 30m, a number of revisions such as 1000000, both with a comma, or all"
+    """
+    an age such as 24h or 30m, a number of revisions such as 1000000, both separated by a \
+    comma, or all
+    """
 
   /// What `history.keep` says; nil: it cannot be understood.
   init?(words: [String]) {

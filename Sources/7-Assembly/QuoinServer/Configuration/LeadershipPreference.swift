@@ -17,7 +17,7 @@ enum LeadershipPreference: Hashable, Sendable {
     guard witness == "off" else {
       let holding: [ConfigurationKey] = [.nodePreferred, .vipAddress, .addressesNetworks]
       if let key = holding.first(where: { values[$0] != nil }) {
-        throw .contradiction(.nodeWitness, key, "a witness neither leads nor holds addresses")
+        throw .contradiction(.nodeWitness, key, "a witness cannot be leader or hold addresses")
       }
       self = .witness
       return

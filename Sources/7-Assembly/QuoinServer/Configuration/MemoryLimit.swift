@@ -4,7 +4,7 @@ enum MemoryLimit: Hashable, Sendable {
   /// Percent of what the machine has, or the control group that the node runs in.
   case share(UInt64)
 
-  static let expected = "a size such as 2GiB or 800MiB, or a share of the machine such as 50%"
+  static let expected = "a size such as 2GiB or 800MiB, or a percentage of total memory such as 50%"
 
   init?(_ text: String) {
     let digits = text.prefix { $0.isASCII && $0.isNumber }

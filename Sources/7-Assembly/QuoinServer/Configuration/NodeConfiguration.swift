@@ -55,7 +55,7 @@ package struct NodeConfiguration: Sendable {
     replicas = try ReplicaSet(values)
     let number = if let replicas { "\(replicas.id.number)" } else { try values.required(.nodeID) }
     guard let id = UInt64(number), id > 0 else {
-      throw .unusable(.nodeID, number, "a whole number from 1, unique in the cluster")
+      throw .unusable(.nodeID, number, "a positive integer that is unique in the cluster")
     }
     self.id = NodeID(id)
     data = try DataDirectory.path(

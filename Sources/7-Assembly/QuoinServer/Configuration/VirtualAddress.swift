@@ -69,7 +69,7 @@ enum VirtualAddress: Hashable, Sendable {
       let plan = try Self.plan(list, values, beside: client)
       let path = values[.vipGuard] ?? Self.defaultGuard
       guard (1..<Self.socketPathBytes).contains(path.utf8.count) else {
-        throw .unusable(.vipGuard, path, "the path of a socket, below 108 bytes")
+        throw .unusable(.vipGuard, path, "a socket path shorter than 108 bytes")
       }
       self = .interface(plan, name: try Self.interface(values), guardSocket: path)
     case "command":
@@ -101,7 +101,7 @@ enum VirtualAddress: Hashable, Sendable {
     for word in list {
       let address = try address(word)
       guard !addresses.contains(address) else {
-        throw .unusable(.vipAddress, word, "each address once")
+        throw .unusable(.vipAddress, word, "a list without duplicate addresses")
       }
       addresses.append(address)
     }
@@ -119,7 +119,7 @@ enum VirtualAddress: Hashable, Sendable {
       guard !own.isUnspecified else {
         throw .contradiction(
           .listenClient, .vipAddress,
-          "a wildcard at port \(port) conflicts with the VIP: use this node's own address")
+          "a wildcard address on port \(port) conflicts with the VIP: use this node's own address")
       }
       guard !addresses.contains(own) else {
         throw .contradiction(

@@ -50,8 +50,9 @@ public final class EmbeddedCluster: Sendable {
     let cluster = EmbeddedCluster(local, settings: settings, logger: logger)
     guard rootPassword == nil || cluster.caCertificateFile != nil else {
       throw CommandFailure(
-        "\(local.directory) holds a cluster without TLS: omit rootPassword, or use an empty "
-          + "directory", status: .usage)
+        "\(local.directory) contains a cluster without TLS: omit rootPassword, or use an "
+          + "empty directory",
+        status: .usage)
     }
     do {
       for node in local.nodes { try await cluster.launch(node) }
@@ -106,7 +107,7 @@ public final class EmbeddedCluster: Sendable {
       throw CommandFailure("nodes is \(nodes): use 1 to \(Limits.localNodes)", status: .usage)
     }
     guard rootPassword != "" else {
-      throw CommandFailure("rootPassword is empty: give a password, or nil", status: .usage)
+      throw CommandFailure("rootPassword is empty: specify a password, or nil", status: .usage)
     }
     let values = try ConfigurationValues(file: nil, settings: settings)
     let ownKeys: [ConfigurationKey] = [
@@ -139,7 +140,8 @@ public final class EmbeddedCluster: Sendable {
   private func find(_ id: Int) throws -> LocalCluster.Node {
     guard let node = cluster.nodes.first(where: { $0.file.id == id }) else {
       let known = cluster.nodes.map { "\($0.file.id)" }.joined(separator: ", ")
-      throw CommandFailure("\(cluster.directory) has no node \(id), only \(known)", status: .usage)
+      throw CommandFailure(
+        "\(cluster.directory) has no node \(id) (found: \(known))", status: .usage)
     }
     return node
   }

@@ -65,10 +65,12 @@ struct BackupCommand {
   /// Ends a run that is under way.
   /// - Returns: why `version` was not copied; nil: it was.
   mutating func abandon(_ version: Version) -> String? {
-    guard let run = running else { return copied == version ? nil : failure ?? "no time was left" }
+    guard let run = running else {
+      return copied == version ? nil : failure ?? "there was no time to run backup.command"
+    }
     run.process.kill()
     running = nil
-    return "\(program) did not end in time"
+    return "\(program) did not finish in time"
   }
 
   private func due(_ version: Version) -> NIODeadline {
@@ -83,7 +85,7 @@ struct BackupCommand {
     case true?:
       idlePause = run.version.files == copied.files ? min(idlePause * 2, Self.timeout) : Self.pause
       (copied, failure) = (run.version, nil)
-    case false?: failure = "\(program) did not exit with 0"
+    case false?: failure = "\(program) did not exit with status 0"
     case nil:
       guard now >= run.deadline else { return }
       run.process.kill()

@@ -89,7 +89,7 @@ final class ClientGateway: RequestPort {
           detail: hasLeader
             ? ""
             : reporter?.rejection.map { "this node \($0)" }
-              ?? "no leader is known: is a majority of the voters running?"),
+              ?? "no leader is known; check that a majority of the voters is running"),
         .init(name: "caught_up", isPassed: lack.isEmpty, detail: lack),
         .init(
           name: "state", isPassed: replica.state.core.stateIsSound,
@@ -98,7 +98,7 @@ final class ClientGateway: RequestPort {
         .init(
           name: "disk", isPassed: !replica.isDiskFull && !replica.isDiskHung,
           detail: replica.isDiskFull
-            ? "the disk is full: free space"
+            ? "the disk is full: free up disk space"
             : replica.isDiskHung ? "the disk does not respond: check the storage device" : ""),
       ])
   }
@@ -107,7 +107,8 @@ final class ClientGateway: RequestPort {
     guard let membership = replica.state.core.membership else {
       return .init(
         name: "member", isPassed: false,
-        detail: "the data directory is new, and waits for the leader's data. " + WaitingPort.remedy)
+        detail: "the data directory is new; waiting for data from the leader. " + WaitingPort.remedy
+      )
     }
     let isMember = membership.members[replica.state.settings.id] != nil && !replica.state.isRemoved
     return .init(

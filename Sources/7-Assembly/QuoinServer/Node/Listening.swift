@@ -51,7 +51,7 @@ enum Listening {
       !endpoint.host.contains("localhost")
     else { return nil }
     return
-      "\(endpoint.host) is \(address) on this machine, which other machines cannot reach: use its "
-      + "network address, or correct /etc/hosts"
+      "\(endpoint.host) resolves to \(address) on this machine, which other machines cannot "
+      + "reach: use its network address, or correct /etc/hosts"
   }
 }

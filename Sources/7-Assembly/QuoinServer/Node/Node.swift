@@ -183,9 +183,10 @@ final class Node: RunningNode {
     if memory.isShort {
       log.error(
         """
-        memory use is \(used >> 20) MiB, and memory.limit is \(memory.limitInForce >> 20) MiB: as \
-        leader, this node accepts only deletions and compactions
-        """)
+        memory use is \(used >> 20) MiB, and memory.limit is \(memory.limitInForce >> 20) MiB: \
+        while it is leader, this node accepts only deletions and compactions
+        """
+      )
     } else {
       log.notice("memory use is below memory.limit again: accepting all writes")
     }
@@ -286,13 +287,13 @@ extension ReplicaFault {
       "the nodes' states differ at index \(index.number), and no quorum agrees on one; compare "
         + "the disks with `kvctl recover plan`"
     case .unknownLevel(let level, let index):
-      "the cluster is on \(level) since index \(index.number), which this binary does not "
-        + "support: upgrade it; the data is untouched"
+      "the cluster has been at feature \(level) since index \(index.number), which this "
+        + "binary does not support: upgrade it; the data is untouched"
     case .oldCopy(let copy):
       """
       this data directory has lost acknowledged entries: its log ends at index \
-      \(copy.end.number), but it acknowledged \(copy.acknowledged.number). Was an old copy \
-      restored, or does the disk ignore fsync? The node does not vote until it has caught up
+      \(copy.end.number), but it acknowledged index \(copy.acknowledged.number). Either an old \
+      copy was restored or the disk ignores fsync. The node does not vote until it has caught up
       """
     }
   }

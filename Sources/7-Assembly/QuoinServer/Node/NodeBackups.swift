@@ -124,7 +124,7 @@ final class NodeBackups {
   }
 
   private static let staleCause =
-    "this node has not been up to date with a quorum for \(Backups.Limits.unconfirmedSeconds) s"
+    "this node has not been in sync with a quorum for \(Backups.Limits.unconfirmedSeconds) s"
 
   private var version: BackupCommand.Version {
     let report = workers.report

@@ -174,10 +174,11 @@ final class NodeService: Sendable {
     log.error(
       """
       the data directory \(configuration.data) was copied to this location. If the node kept \
-      running after the copy was made, it lacks writes that it acknowledged, which can lose them: \
-      stop this node, empty the directory and start it again to resynchronize it. If all nodes \
-      were stopped during the copy, no action is needed
-      """)
+      running after the copy was made, the copy lacks acknowledged writes, and they may be \
+      lost: stop this node, empty the directory and start it again to resynchronize it. If all \
+      nodes were stopped during the copy, no action is needed
+      """
+    )
   }
 
   /// Prepares the directory for rebuilding the node; false if the node has stopped.
@@ -192,7 +193,7 @@ final class NodeService: Sendable {
       case .oldCopy: try WriteAheadLog.forgetPromises(files)
       case .commit(var founder, let proposal): try founder.commit(to: proposal, on: files)
       case .found(let founder, let proposal):
-        log.notice("all founders have committed to cluster \(proposal.cluster)")
+        log.notice("all initial members have committed to cluster \(proposal.cluster)")
         try founder.found(proposal, on: files)
       case .restore(let state, let membership):
         guard let own = membership.members[configuration.id] else { break }

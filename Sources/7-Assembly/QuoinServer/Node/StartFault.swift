@@ -20,7 +20,7 @@ enum StartFault: Error, CustomStringConvertible {
     case .badAddress(let key, let endpoint):
       "\(key): \(endpoint) is neither an IP address nor a resolvable name"
     case .unusable(let what, let reason): "\(what) cannot be used: \(reason)"
-    case .failed(let reason): "\(reason); the node has stopped and acknowledged nothing more"
+    case .failed(let reason): "\(reason); the node has stopped and acknowledged no further writes"
     }
   }
 
@@ -42,7 +42,7 @@ enum StartFault: Error, CustomStringConvertible {
     switch error.errnoCode {
     case EADDRINUSE:
       return .addressTaken(
-        key, endpoint, reason: "the address is in use; is another kvnode running there?")
+        key, endpoint, reason: "the address is in use; check for another kvnode")
     case EADDRNOTAVAIL:
       return .addressTaken(
         key, endpoint, reason: "this machine has no such address; see ip address show")

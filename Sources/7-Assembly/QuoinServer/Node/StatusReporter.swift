@@ -44,13 +44,14 @@ final class StatusReporter {
     let cause: String? =
       switch failure {
       case .refused(.otherEpoch(let cluster)) where cluster.epoch > epoch:
-        "it is in \(cluster.epochText); to join that, run kvctl setup --join TOKEN --reset"
+        "it is in recovery \(cluster.epochText); to join it, run kvctl setup --join TOKEN --reset"
       case .refused(.otherEpoch(let cluster)) where cluster.epoch < epoch:
-        "it has the data of an earlier epoch; reset or wipe that node"
-      case .refused(.otherEpoch): "it comes from an independent recovery; reset one of the two"
+        "it has the data of an earlier recovery epoch; reset or wipe that node"
+      case .refused(.otherEpoch):
+        "it was recovered separately from this node; reset one of the two nodes"
       case .refused(.otherCluster(let cluster)): "it belongs to cluster \(cluster)"
       case .refused(.unknownMember): "this node is not a member; stop it, or add it again"
-      case .refused(.replacedDisk): "the cluster has another disk under this node's ID"
+      case .refused(.replacedDisk): "the cluster expects a different disk for this node ID"
       case .refused, .unsuitable, .unreachable: nil
       }
     rejections[peer] = cause.map { "\(NodeStatus.rejectedRemark) node \(peer.number): \($0)" }

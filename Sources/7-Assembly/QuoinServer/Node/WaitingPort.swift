@@ -25,8 +25,8 @@ final class WaitingPort: CallPort, RequestPort {
   var remedy: String {
     configuration.replicas == nil
       ? Self.remedy
-      : "This replica has no data yet. It needs all founders to create a cluster, or a quorum of "
-        + "an existing one; its log says what it is waiting for."
+      : "This replica has no data yet. It needs all initial members to bootstrap a cluster, or "
+        + "a quorum of an existing one; its log says what it is waiting for."
   }
 
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {

@@ -33,6 +33,6 @@ enum GuardProcess {
       }
       usleep(10_000)
     }
-    throw .unusable("vip.guard", reason: "\(program) was started and does not listen at \(socket)")
+    throw .unusable("vip.guard", reason: "\(program) was started but is not listening at \(socket)")
   }
 }

@@ -11,7 +11,8 @@ package enum ProcessUser {
     guard geteuid() == 0 else {
       if geteuid() == user { return }
       throw StartFault.unusable(
-        "node.user", reason: "only root can become \(name); this process runs as user \(geteuid())")
+        "node.user",
+        reason: "only root can switch to user \(name); this process runs as user \(geteuid())")
     }
     do throws(StartFault) {
       try startGuard(configuration, for: user)
@@ -40,7 +41,7 @@ package enum ProcessUser {
     let (user, group) = try find(name)
     guard initgroups(name, group) == 0, setgid(group) == 0, setuid(user) == 0 else {
       throw StartFault.unusable(
-        "node.user", reason: "cannot become \(name): \(String(cString: strerror(errno)))")
+        "node.user", reason: "cannot switch to user \(name): \(String(cString: strerror(errno)))")
     }
   }
 

@@ -73,6 +73,6 @@ final class ClientEncryption: ClientSecurity {
 
   private static let refusal = ClientError(
     .badRequest,
-    "the join token was already used or has expired; kvctl member token makes another",
+    "the join token was already used or has expired; create a new one with kvctl member token",
     outcome: .notApplied, retryable: false)
 }

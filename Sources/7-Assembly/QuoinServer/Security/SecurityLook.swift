@@ -57,7 +57,11 @@ struct SecurityLook: Sendable {
       modes.members != .off || previous.members == .off
     else {
       throw CertificateFault(
-        "\(folder.path) does not enable TLS any more: restore its files before the node restarts")
+        """
+        \(folder.path) no longer contains the files that enable TLS: restore them before the \
+        node restarts
+        """
+      )
     }
     return modes
   }

@@ -45,7 +45,9 @@ final class HealthChecker {
     run += 1
     isRunning = true
     let run = run
-    later(check.timeout) { $0.ended(run, "no answer within \(self.check.timeout.milliseconds) ms") }
+    later(check.timeout) {
+      $0.ended(run, "no response within \(self.check.timeout.milliseconds) ms")
+    }
     switch check.probe {
     case .tcp(let address, let port): connect("\(address)", port, asking: nil)
     case .http(let address, let port, let path), .https(let address, let port, let path):
@@ -97,7 +99,7 @@ final class HealthChecker {
   private func connect(_ host: String, _ port: UInt16, asking request: String?) {
     let run = run
     guard let address = try? SocketAddress(ipAddress: host, port: Int(port)) else {
-      return ended(run, "\(host) is no address")
+      return ended(run, "\(host) is not an IP address")
     }
     let this = NIOLoopBound(self, eventLoop: loop)
     ClientBootstrap(group: loop)
@@ -116,7 +118,7 @@ final class HealthChecker {
       .whenComplete { result in
         switch result {
         case .failure(let error):
-          self.ended(run, "nobody answers at \(host):\(port): \(Self.cause(of: error))")
+          self.ended(run, "cannot connect to \(host):\(port): \(Self.cause(of: error))")
         case .success(let channel):
           guard run == self.run, self.isRunning else { return channel.close(promise: nil) }
           self.channel = channel
@@ -131,9 +133,9 @@ final class HealthChecker {
     switch error {
     case let error as IOError: String(cString: strerror(error.errnoCode))
     case ChannelError.connectTimeout: "connection timed out"
-    case is ChannelError, NIOSSLError.uncleanShutdown: "closed by the service"
+    case is ChannelError, NIOSSLError.uncleanShutdown: "connection closed by the service"
     case is NIOSSLError, is BoringSSLError:
-      "TLS error; if the service uses plain HTTP, check http://"
+      "TLS error; if the service uses plain HTTP, use an http:// check"
     default: "\(error)"
     }
   }
@@ -152,12 +154,14 @@ final class HealthChecker {
       guard line.count >= 12 else { return }
       let text = String(decoding: line.prefix(12), as: UTF8.self)
       guard text.hasPrefix("HTTP/1."), let status = Int(text.suffix(3)) else {
-        return ended("what answers there does not speak HTTP")
+        return ended("the response is not HTTP")
       }
-      ended((200..<400).contains(status) ? nil : "is answered with status \(status)")
+      ended((200..<400).contains(status) ? nil : "returned HTTP status \(status)")
     }
 
-    func channelInactive(context: ChannelHandlerContext) { ended("the connection ended early") }
+    func channelInactive(context: ChannelHandlerContext) {
+      ended("the connection closed before a response was received")
+    }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
       ended("the connection broke: \(HealthChecker.cause(of: error))")
@@ -169,7 +173,7 @@ final class HealthChecker {
 
   private func start(_ name: String) {
     guard let programs else {
-      return ended(run, "this host has no addresses.programs, where \(name) would be")
+      return ended(run, "cannot run \(name): addresses.programs is not set on this host")
     }
     do throws(SpawnError) {
       program = try Hook(["\(programs)/\(name)"], until: .distantFuture, on: loop) {

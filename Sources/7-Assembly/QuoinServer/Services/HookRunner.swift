@@ -52,7 +52,7 @@ final class HookRunner {
       if let failure {
         setting.log.error("\(text) \(failure)")
       } else if verb != .verify {
-        setting.log.info("\(text) is done")
+        setting.log.info("\(text) succeeded")
       }
       completion(failure.map { "the \(verb) hook \($0)" })
       return verb == .release
@@ -62,7 +62,8 @@ final class HookRunner {
 
   private func execute(_ verb: HookSchedule.Verb, _ subject: Subject) -> EventLoopFuture<String?> {
     guard let programs = setting.programs else {
-      return setting.loop.makeSucceededFuture("cannot run: this host has no addresses.programs")
+      return setting.loop.makeSucceededFuture(
+        "cannot run: addresses.programs is not set on this host")
     }
     let result = setting.loop.makePromise(of: String?.self)
     do throws(SpawnError) {

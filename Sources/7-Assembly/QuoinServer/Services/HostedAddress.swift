@@ -144,7 +144,7 @@ final class HostedAddress {
     for address in service.addresses {
       guard setting.networks.contains(where: { $0.contains(address) }) else {
         return .failure(
-          .init(description: "\(address) is in none of this host's addresses.networks"))
+          .init(description: "\(address) is outside this host's addresses.networks"))
       }
       let named = address == service.address ? service.interface : nil
       guard let interface = named ?? HostInterface.reaching(address) else {

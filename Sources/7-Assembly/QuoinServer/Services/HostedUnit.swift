@@ -82,9 +82,11 @@ final class HostedUnit {
     case .lost(let term?, _) where term == lease?.term,
       .refused(let term, _) where term == lease?.term:
       hasStopped()
-      failed("\(unit.name) has stopped, or does not start")
+      failed("\(unit.name) stopped or failed to start; see journalctl -u \(unit.name)")
     case .disconnected:
-      if lease != nil, stopping == nil { failed("the holder of \(unit.name) is gone") }
+      if lease != nil, stopping == nil {
+        failed("lost the connection to the vipguard that manages \(unit.name)")
+      }
       changed()
     case .ready, .changed: changed()
     case .lost, .refused, .claimed, .detected: break

@@ -24,7 +24,9 @@ final class ServiceHooks {
 
   /// Why the hook cannot run on this host.
   func obstacle(to hook: String) -> String? {
-    guard let programs = setting.programs else { return "this host has no addresses.programs" }
+    guard let programs = setting.programs else {
+      return "addresses.programs is not set on this host"
+    }
     return access("\(programs)/\(hook)", X_OK) == 0 ? nil : "\(programs)/\(hook) is missing"
   }
 
