@@ -24,7 +24,8 @@ struct ConnectionEnding: CustomStringConvertible {
     switch cause {
     case .end: true
     case .error(let error):
-      (error as? IOError).map { $0.errnoCode == ECONNRESET || $0.errnoCode == EPIPE } ?? false
+      (error as? IOError).map { $0.errnoCode == ECONNRESET || $0.errnoCode == EPIPE }
+        ?? error.isEndOfTLSStream
     case .fault: false
     }
   }

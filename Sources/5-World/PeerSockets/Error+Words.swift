@@ -2,6 +2,9 @@ internal import Glibc
 internal import NIOCore
 
 extension Error {
+  /// The stream ended without TLS's closing alert, as it does when the peer's process is killed.
+  var isEndOfTLSStream: Bool { "\(self)".contains("uncleanShutdown") }
+
   /// Why a connection failed, without the nesting of NIO's errors.
   var inFewWords: String {
     switch self {
@@ -10,6 +13,7 @@ extension Error {
       if case .connectTimeout = error { return "connection timed out" }
       return "the connection is closed"
     default:
+      if isEndOfTLSStream { return "the peer closed the connection" }
       let text = "\(self)"
       return Self.tlsCause(in: text) ?? text
     }
@@ -20,7 +24,6 @@ extension Error {
   private static func tlsCause(in text: String) -> String? {
     func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
     let advice = "compare the output of kvctl ca show and the clocks on both machines"
-    if mentions("uncleanShutdown") { return "the peer closed the connection" }
     if mentions("CERTIFICATE_VERIFY_FAILED", "unableToValidateCertificate") {
       return "its TLS certificate has expired or is not signed by this cluster's CA; \(advice)"
     }

@@ -29,6 +29,24 @@ extension EndToEnd {
       }
     }
 
+    @Test("with TLS between members, a killed leader is replaced before any election timeout")
+    func earlyElection() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
+        // Its election timeout is 2 s or more, which leaves room for a busy machine.
+        for id in cluster.ids { try cluster.start(id, ["--profile", "wan"]) }
+        let client = try cluster.encryptedClient()
+        let leader = try await eventually("all nodes follow one leader") {
+          (try? await client.status()).flatMap { $0.canLose == 1 ? $0.leader : nil }
+        }
+        try await client.put("greeting", "hello")
+        let began = ContinuousClock.now
+        try cluster.kill(Int(leader.number))
+        try await client.put("greeting", "again", ifUnknown: .sendAgain)
+        #expect(ContinuousClock.now - began < .milliseconds(1700))
+      }
+    }
+
     @Test("kvctl finds the certificates of this machine's nodes by itself")
     func nothingTyped() async throws {
       try await Cluster.use(starting: false) { cluster in
