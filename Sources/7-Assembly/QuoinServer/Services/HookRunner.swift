@@ -55,7 +55,8 @@ final class HookRunner {
         setting.log.info("\(text) succeeded")
       }
       completion(failure.map { "the \(verb) hook \($0)" })
-      return verb == .release
+      // The record of a failed release stays, so that the next start repeats it.
+      return verb == .release && failure == nil
         ? record(subject, isHeld: false) : setting.loop.makeSucceededVoidFuture()
     }.nonisolated()
   }
