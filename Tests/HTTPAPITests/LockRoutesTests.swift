@@ -103,7 +103,7 @@ struct LockRoutesTests {
     #expect(try ask("PUT", "/v1/kv/job/state", "x").status == 200)
     let blocked = try ask("POST", "/v1/locks/job", #"{"ttl":"10s","slots":\#(slots)}"#)
     #expect(blocked.status == 409 && blocked.member("error", "code") == "locked")
-    #expect(blocked.member("error", "message")?.contains("'job/state' is in the way") == true)
+    #expect(blocked.member("error", "message")?.contains("'job/state' blocks the lock") == true)
   }
 
   @Test("a lock below another's name is another lock")

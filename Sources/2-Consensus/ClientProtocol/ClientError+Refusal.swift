@@ -13,11 +13,7 @@ extension ClientError {
       case .staleSequence(let last):
         (.badRequest, "the session has used sequence \(last) already; use a higher one")
       case .answerForgotten(let revision):
-        (
-          .badRequest,
-          "the request was already applied at revision \(revision.number), but its response was "
-            + "not kept"
-        )
+        (.badRequest, "already applied at revision \(revision.number); its response was not kept")
       case .tooManySessions(let limit):
         (.overloaded, "there are \(limit) sessions already; try again when some have expired")
       case .answerTooLong(let limit):
@@ -31,11 +27,7 @@ extension ClientError {
       case .leaseNotFound(let lease):
         (.leaseNotFound, "the lease \(lease.number) does not exist; grant one first")
       case .lockLost:
-        (
-          .lockLost,
-          "the fencing token is stale: the lock was released or has another holder; acquire it "
-            + "again"
-        )
+        (.lockLost, "the fencing token is stale: the lock was released, or has another holder")
       case .leaseExists(let lease): (.leaseExists, "lease \(lease.number) already exists")
       case .tooManyLeases(let limit):
         (.overloaded, "the lease quota (at most \(limit)) is used up; revoke some, or retry later")

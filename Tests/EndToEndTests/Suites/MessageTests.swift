@@ -8,7 +8,13 @@ extension EndToEnd {
     func witness() async throws {
       try await Cluster.use { cluster in
         #expect(try await cluster.stop(3) == .exit(0))
-        try cluster.start(3, ["--node-witness", "on", "--vip-mode", "none"])
+        let witness = try cluster.begin(
+          try #require(Programs.found).kvnode,
+          [
+            "--node-id", "3", "--node-data", cluster.directory(3), "--node-witness", "on",
+            "--listen-client", "\(cluster.endpoint(3))", "--listen-peer", "\(cluster.host):7393",
+          ])
+        defer { witness.process.end() }
         let status = try await eventually("status shows the VIP's holder") { () -> String? in
           let run = try await cluster.kvctl(["status", "--endpoints", "\(cluster.endpoint(3))"])
           return run.output.contains("witness") && run.output.contains("held by n")
@@ -29,16 +35,16 @@ extension EndToEnd {
           try #require(try await cluster.kvctl(["cluster", "init", "--secure"] + layout).code == 0)
         }
         for id in cluster.ids { try cluster.start(id) }
-        try await cluster.encryptedClient().put("greeting", "hello")
+        try await cluster.encryptedClient().enableAuthentication(rootPassword: "secret")
         let programs = try #require(Programs.found)
         func kvctl(_ arguments: String...) async throws -> Cluster.Run {
           let home = ["HOME=\(cluster.folder.path)", "XDG_CONFIG_HOME=\(cluster.folder.path)"]
-          let password = "QUOIN_PASSWORD_FILE=\(cluster.data)/root-password"
           return try await cluster.run(
-            "/usr/bin/env", home + [password, programs.kvctl] + arguments)
+            "/usr/bin/env", home + [programs.kvctl] + arguments)
         }
         let ca = cluster.directory(3) + "/tls/authority.pem"
-        let login = try await kvctl("login", "\(cluster.endpoint(3))", "--cacert", ca)
+        let login = try await kvctl(
+          "login", "\(cluster.endpoint(3))", "root:secret", "--cacert", ca)
         try #require(login.code == 0, "\(login.errors)")
         #expect(try await kvctl("logout").errors.contains("kvctl context unset"))
 
