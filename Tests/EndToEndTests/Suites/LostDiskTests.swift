@@ -141,7 +141,7 @@ extension EndToEnd {
         #expect(try await cluster.ctl("member", "remove", "\(victim)").code == 0)
         try cluster.start(victim)
         _ = try await eventually("it hears that it was removed") {
-          cluster.log(of: victim).contains("it was removed") ? true : nil
+          cluster.log(of: victim).contains("was removed from the cluster") ? true : nil
         }
         let added = try await cluster.add(victim)
         #expect(added.code == 0, "\(added.errors)")
