@@ -21,7 +21,7 @@ extension EndToEnd {
             ? run.output : nil
         }
         let vip = try await cluster.ctl("vip", "status").output
-        #expect((status + vip).split(separator: "\n").allSatisfy { $0.count < 80 })
+        #expect(status.contains("APPLIED") && vip.contains("MAC"), "a pipe gets all columns")
         #expect(cluster.ids.allSatisfy { !cluster.log(of: $0).contains("[IPv4]") })
       }
     }

@@ -29,14 +29,13 @@ struct MemberCommand: AsyncParsableCommand {
         """,
       aliases: ["list"])
 
-    @Flag(help: "Also show each member's disk ID.")
-    var wide = false
+    @OptionGroup var width: WidthOption
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let (membership, document) = try await connection.client().membersDocument()
-      try MemberReport(membership: membership, document: document, isWide: wide).print(
+      try MemberReport(membership: membership, document: document, isWide: width.isWide).print(
         as: output.format)
     }
   }

@@ -14,8 +14,7 @@ struct StatusCommand: AsyncParsableCommand {
         kvctl status --endpoints 10.0.0.1:7379,10.0.0.2:7379 -o json
       """)
 
-  @Flag(help: "Also show each node's term, applied index and state hash.")
-  var wide = false
+  @OptionGroup var width: WidthOption
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
@@ -27,7 +26,9 @@ struct StatusCommand: AsyncParsableCommand {
     case .json:
       try printer.line(view.document)
     case .simple, .table:
-      for line in StatusScreen(status: view.status, isWide: wide).lines { try printer.line(line) }
+      for line in StatusScreen(status: view.status, isWide: width.isWide).lines {
+        try printer.line(line)
+      }
     }
     try printer.flush()
     guard view.status.leader != nil else {

@@ -18,14 +18,13 @@ struct VipStatus: AsyncParsableCommand {
         kvctl vip status
       """)
 
-  @Flag(help: "Also show each node's MAC address.")
-  var wide = false
+  @OptionGroup var width: WidthOption
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let view = try await AddressView.gather(connection)
-    try Printer.print(as: output.format, json: view.document, view.lines(isWide: wide))
+    try Printer.print(as: output.format, json: view.document, view.lines(isWide: width.isWide))
     guard !view.holders.isEmpty else {
       throw CommandFailure("no node holds the VIP", status: .unavailable)
     }

@@ -31,6 +31,7 @@ struct AddressCommand: AsyncParsableCommand {
         """,
       aliases: ["list"])
 
+    @OptionGroup var width: WidthOption
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
@@ -41,7 +42,9 @@ struct AddressCommand: AsyncParsableCommand {
       case .json: try printer.line(document)
       case .simple, .table:
         let now = LogTime(milliseconds: UInt64(time(nil)) * 1000)
-        for line in list.lines(at: now) { try printer.line(line) }
+        for line in width.isWide ? list.wideTable.lines : list.lines(at: now) {
+          try printer.line(line)
+        }
       }
       try printer.flush()
     }
@@ -109,6 +112,7 @@ struct AddressHistoryCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "IP address or service name.") var name: String
+  @OptionGroup var width: WidthOption
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
@@ -118,7 +122,7 @@ struct AddressHistoryCommand: AsyncParsableCommand {
       throw CommandFailure(
         "service address \(name) not found; see kvctl address ls", status: .negative)
     }
-    try Printer.print(ServiceAddressList.history(of: found).lines)
+    try Printer.print(ServiceAddressList.history(of: found, isWide: width.isWide).lines)
   }
 }
 

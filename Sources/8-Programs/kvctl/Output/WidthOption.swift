@@ -1,0 +1,10 @@
+internal import ArgumentParser
+internal import LineOutput
+
+/// For tables that have more columns than fit 80 characters.
+struct WidthOption: ParsableArguments {
+  @Flag(help: "Show all columns, even on a terminal.") private var wide = false
+
+  /// Scripts may read columns by position, so a pipe always gets all of them.
+  var isWide: Bool { wide || !Terminal.Stream.output.isTerminal }
+}
