@@ -14,7 +14,7 @@ count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
 shell_sources=(scripts/{address-trials,api-docs,apt-to-tsv,check,down,faultlab,fix,instructions}
-  scripts/{lab,package,runbook-trial,test,up} scripts/packaging/{preinst,postinst,prerm,postrm}
+  scripts/{lab,package,test,up} scripts/packaging/{preinst,postinst,prerm,postrm}
   Jepsen-style/live-matrix .ci/run)
 
 say() { printf '==> %s\n' "$*"; }
@@ -118,7 +118,7 @@ lint() {
       cd "$root/scripts"
       ruff check --no-cache --quiet .
       mypy --cache-dir "$root/.build/mypy" --no-error-summary \
-        {bench,demos,packaging,runbook_trial,trials}/*.py {bench,demos,trials}/*/*.py
+        {bench,demos,packaging,trials}/*.py {bench,demos,trials}/*/*.py
     )
   else
     say "no ruff or no mypy on PATH: the Python scripts were not checked"

@@ -271,7 +271,7 @@ class Drills:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="scripts/runbook-trial")
+    parser = argparse.ArgumentParser(prog="scripts/trials/runbook")
     for name in ("--image", "--docs", "--package", "--debs", "--previous"):
         parser.add_argument(name, type=pathlib.Path, required=name != "--previous")
     parser.add_argument("--services", action="store_true")

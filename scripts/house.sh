@@ -1,1 +1,0 @@
-lib/house.sh
