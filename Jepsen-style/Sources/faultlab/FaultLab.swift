@@ -1,4 +1,5 @@
 import ArgumentParser
+import Glibc
 
 /// The command line of the fault harness.
 @main
@@ -12,4 +13,10 @@ struct FaultLab: AsyncParsableCommand {
       ProbeCommand.self, ClientsCommand.self, FailoverCommand.self, DemonstrationCommand.self,
       AddressesCommand.self,
     ])
+}
+
+/// Prints a line at once, also into a pipe: trials take long.
+func tell(_ line: String) {
+  print(line)
+  fflush(nil)
 }

@@ -11,7 +11,7 @@ import requests  # type: ignore[import-untyped]
 from successful_calls import Caller, call_destructive_operations, call_operations
 
 HERE = Path(__file__).parent
-COMMITTED = HERE.parents[1] / "docs/reference/openapi.json"
+COMMITTED = HERE.parents[2] / "docs/reference/openapi.json"
 FUZZING_SECONDS = 90
 
 

@@ -55,6 +55,7 @@ package struct HookSchedule: Sendable {
     scheduleNext(at: now)
   }
 
+  /// The hold has ended.
   package mutating func released(at now: Instant) {
     hold = nil
     // Only a claim can show that it works again, so the node must offer itself after a while.
