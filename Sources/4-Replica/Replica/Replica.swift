@@ -478,7 +478,7 @@ extension Replica {
   package var ownStatus: NodeStatus {
     var status = statuses.ownStatus(
       state, addressProblem: address.remark(fitness.obstacle, at: state.now))
-    status.remarks += serviceOutages.prefix(3).map { "reports that \($0): see kvctl address ls" }
+    status.remarks += services.remarks(state)
     return status
   }
 

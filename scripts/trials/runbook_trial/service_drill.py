@@ -8,6 +8,7 @@ from nspawn import Failed, Machine, wait_until
 from runbook import expect, rejected
 from service_cluster import ServiceCluster, count_connections
 
+_OLD_UNIT = "[Service]\nExecStart=sleep infinity\n"
 _HOOK = """#!/bin/sh
 echo "$1 $QUOIN_FENCING_TOKEN" >>/var/lib/quoin/hook.log
 [ "$1" = release ] || [ ! -e /var/lib/quoin/broken ]
@@ -28,6 +29,7 @@ class ServiceDrill:
         self._hooks()
         self._managed_unit()
         self._balancer()
+        self._takeover()
 
     def _mistakes(self) -> None:
         print("==> Mistakes with addresses", flush=True)
@@ -50,6 +52,24 @@ class ServiceDrill:
         if run(f"kvctl address history {self._server.address}").count("\n") != 1:
             raise Failed("another host's address was assigned")
         run(f"kvctl address rm {self._server.address} && kvctl address rm 10.0.0.81")
+
+    def _takeover(self) -> None:
+        print("==> A unit that serves at an address in use is left alone", flush=True)
+        n1, n2 = self._hosts
+        self._wait_for("kvctl status", "can lose 1 more")
+        for host in self._hosts:
+            (host.root / "etc/systemd/system/old.service").write_text(_OLD_UNIT)
+            host.must("systemctl daemon-reload && systemctl start old")
+        n1.must("kvctl setup --unit old && ip address add 10.0.0.85/24 dev eth0")
+        self._witness.must("kvctl address add 10.0.0.85 --unit old")
+        time.sleep(6)
+        n1.must("systemctl is-active old")
+        n2.must("systemctl stop old")
+        n1.must("ip address delete 10.0.0.85/24 dev eth0")
+        self._wait_for("kvctl status", "10.0.0.85 has no standby")
+        wait_until("the unit to run", lambda: n1.run("systemctl is-active old").status == 0)
+        expect(self._witness.must("kvctl address add 10.0.0.255"), "broadcast")
+        rejected(self._witness, "kvctl address add 10.0.0.101", "is a balancer")
 
     def _hooks(self) -> None:
         print("==> Hooks", flush=True)

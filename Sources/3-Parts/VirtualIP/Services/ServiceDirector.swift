@@ -249,6 +249,22 @@ package struct ServiceDirector: Hashable, Sendable {
     }
   }
 
+  /// The addresses that could not fail over, although other nodes are meant to take them.
+  package func withoutStandby(_ entries: [ServiceEntry]) -> [String] {
+    entries.compactMap { entry in
+      let service = entry.service
+      guard let holder = entry.hold?.node, !entry.isLeaving else { return nil }
+      let others = heard.compactMap { number, heard in
+        let node = NodeID(number)
+        let isStandby = node != holder && (service.nodes.isEmpty || service.nodes.contains(node))
+        return isStandby ? heard.report.health[service.address]?.state : nil
+      }
+      // A check may fail on a standby by design, as that of a database's primary does.
+      let isOut = others.allSatisfy { $0 == .unable || $0 == .failing && service.check == nil }
+      return isOut && !others.isEmpty ? "\(service.name) at \(service.address) has no standby" : nil
+    }
+  }
+
   /// The table for people.
   /// - Parameter quorum: how many more voters may fail.
   package func overview(

@@ -63,6 +63,14 @@ struct ServiceAddresses: Sendable {
     node.isEstablishedLeader ? director.outages(node.store.services.entries.values) : []
   }
 
+  /// For the leader's status, which has room for only a few.
+  func remarks(_ node: ReplicaState) -> [String] {
+    guard node.isEstablishedLeader else { return [] }
+    let all = outages(node) + director.withoutStandby(node.store.services.entries.values)
+    let rest = all.count > 3 ? ["\(all.count - 3) more problems with service addresses"] : []
+    return (all.prefix(3).map { "that \($0)" } + rest).map { "reports \($0): see kvctl address ls" }
+  }
+
   // MARK: Holding
 
   mutating func happened(_ event: ServiceEvent, to address: IPAddress, at now: Instant) {

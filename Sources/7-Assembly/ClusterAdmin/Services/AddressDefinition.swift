@@ -105,7 +105,10 @@ package struct AddressDefinition: Equatable {
     let none =
       list.nodes.isEmpty
       ? ["addresses.networks is not set on any node; set it with kvctl setup --networks"] : []
-    return strangers + problems + none
+    let absent = named.filter { node in
+      known.contains(node) && !list.nodes.contains { "\($0.id.number)" == node }
+    }.map { "node \($0) is down, is a witness, or has no addresses.networks" }
+    return strangers + problems + (none.isEmpty ? absent : none)
   }
 
   private static func quoted(_ text: String) -> String {

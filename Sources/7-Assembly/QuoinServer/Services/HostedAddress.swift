@@ -34,6 +34,7 @@ final class HostedAddress {
   private var nextReport: Scheduled<Void>?
   private var hold = HostHold()
   private var leaseEnd = Instant(nanoseconds: 0)
+  private var isAssigned = false
   private var isRetired = false
 
   init(
@@ -48,7 +49,10 @@ final class HostedAddress {
     conflicts = ConflictDetection(isNew: entry.hold == nil, host, on: setting.loop)
     host.onEvent = { [weak self] in self?.handle($0) }
     hooks.changed = { [weak self] in self?.reportHealth() }
-    conflicts.changed = hooks.changed
+    conflicts.changed = { [weak self] in
+      self?.controlUnit()
+      self?.reportHealth()
+    }
   }
 
   func start(_ entry: ServiceEntry) {
@@ -62,11 +66,19 @@ final class HostedAddress {
     isRetired = false
     let holder = entry.hold?.node
     conflicts.follow(isHeld: holder != nil, elsewhere: holder ?? ownID != ownID)
+    defer { controlUnit() }
+    isAssigned = holder != nil
     guard entry.service != service else { return }
     let old = service
     service = entry.service
     configure(replacing: old)
     reportHealth()
+  }
+
+  /// A running unit is left alone until the address is known to be free: it may be serving there,
+  /// for example under keepalived.
+  private func controlUnit() {
+    if isAssigned || conflicts.state == .clear { unit?.takeControl() }
   }
 
   private var ownID: NodeID { setting.identity.node }
@@ -145,6 +157,10 @@ final class HostedAddress {
       guard setting.networks.contains(where: { $0.contains(address) }) else {
         return .failure(
           .init(description: "\(address) is outside this host's addresses.networks"))
+      }
+      if let network = HostInterface.subnet(of: address)?.network, network.isReserved(address) {
+        return .failure(
+          .init(description: "\(address) is the network or broadcast address of \(network)"))
       }
       let named = address == service.address ? service.interface : nil
       guard let interface = named ?? HostInterface.reaching(address) else {
@@ -287,11 +303,20 @@ final class HostedAddress {
     let findings = [checker?.verdict.health, hook, pool?.health].compactMap(\.self)
     var health: ServiceHealth? =
       findings.first { $0.state != .healthy } ?? findings.last ?? ServiceHealth(.healthy)
-    if conflicts.state == .probing {
+    if conflicts.state == .probing || unit?.isPending == true {
       // Unknown makes the leader wait for this node. `failing` would let it assign the address.
       health = missingHook.map { ServiceHealth(.unable, $0) }
     }
     if let obstacle { health = ServiceHealth(.unable, obstacle) }
     offer(.service(service.address, .health(health)))
+  }
+}
+
+extension IPNetwork {
+  /// RFC 3021 exempts /31.
+  fileprivate func isReserved(_ address: IPAddress) -> Bool {
+    guard address.family == .v4, length < 31 else { return false }
+    let mask = UInt32.max >> length
+    return [0, mask].contains(address.bytes.reduce(0) { $0 << 8 | UInt32($1) } & mask)
   }
 }

@@ -1,5 +1,6 @@
 import ClientProtocol
 import Determinism
+import Glibc
 import GuardProtocol
 import NIOCore
 import NetworkTypes
@@ -14,6 +15,10 @@ final class HostedUnit {
   /// The unit has stopped or does not start, although its address is held.
   var failed: (String) -> Void = { _ in }
 
+  /// The unit's holder has neither responded nor failed yet.
+  private(set) var isPending = true
+
+  private var isControlled = false
   private let unit: ManagedUnit
   private let link: AddressHost
   private let loop: any EventLoop
@@ -33,13 +38,21 @@ final class HostedUnit {
       lifetimeSeconds: min(max(unit.stopSeconds, 2), 60), port: setting.port)
     link.greeting = { .success(.serve(hello)) }
     link.onEvent = { [weak self] in self?.handle($0) }
+  }
+
+  /// Connects to the unit's holder, which stops the unit if it is running.
+  func takeControl() {
+    guard !isControlled else { return }
+    isControlled = true
     link.connect()
   }
 
   var obstacle: String? {
-    link.obstacle.map { _ in
-      "\(unit.name) is not allowed on this host (kvctl setup --unit), or another address manages it"
-    }
+    let isAllowed =
+      isPending ? access(UnitSocket.path(of: unit.name), F_OK) == 0 : link.obstacle == nil
+    guard !isAllowed else { return nil }
+    return "\(unit.name) is not allowed on this host (kvctl setup --unit), or another address "
+      + "manages it"
   }
 
   func start(_ term: Term, until: Instant) {
@@ -77,6 +90,7 @@ final class HostedUnit {
   }
 
   private func handle(_ event: AddressHost.Event) {
+    isPending = false
     switch event {
     case .released(let term): if term == lease?.term { hasStopped() }
     case .lost(let term?, _) where term == lease?.term,

@@ -27,7 +27,9 @@ final class ServiceHooks {
     guard let programs = setting.programs else {
       return "addresses.programs is not set on this host"
     }
-    return access("\(programs)/\(hook)", X_OK) == 0 ? nil : "\(programs)/\(hook) is missing"
+    let path = "\(programs)/\(hook)"
+    guard access(path, X_OK) != 0 else { return nil }
+    return errno == ENOENT ? "\(path) is missing" : "\(path) is not executable by kvnode's user"
   }
 
   func claimed(_ service: ServiceAddress, hold: UInt64) {

@@ -168,7 +168,8 @@ struct SetupCommand: AsyncParsableCommand {
       }
       try await setup.start(existing.id)
       return try Printer.print(
-        "this machine is already node \(existing.id); to add machines, run kvctl member token")
+        "this machine is already node \(existing.id), and its settings are up to date; to add "
+          + "machines, run kvctl member token")
     }
     let client = Endpoint(host: host, port: clientPort)
     let authority = try plain ? nil : ca.map(Self.authority) ?? .made()

@@ -78,6 +78,11 @@ extension AddressDefinition {
     let lost =
       old.flatMap { try? AddressDefinition($0) }?.withoutDefaults().replaced(by: self)
       .filter { !$0.hasPrefix("address ") }.joined(separator: "; ") ?? ""
+    if old?.definition["port"] != nil, self["port"] == nil, !isConfirmed, !Terminal.canAsk {
+      throw CommandFailure(
+        "\(address) is a balancer: use kvctl address set to change an option, or --yes to "
+          + "replace the balancer", status: .usage)
+    }
     if !lost.isEmpty, !isConfirmed, Terminal.canAsk {
       try Terminal.ask("\(address) exists. This replaces: \(lost).", toType: "yes")
     }

@@ -86,14 +86,22 @@ struct AddressCommand: AsyncParsableCommand {
       let address = try AddressDefinition.address(address)
       let client = try connection.client()
       try await client.moveServiceAddress(address, to: NodeID(to.number), ifUnknown: .sendAgain)
-      let isThere = try await ServiceWait(client, connection.timeout).until { list in
-        list.addresses.contains {
-          $0.address == address && $0.holder?.number == to.number && !$0.isMoving
-        }
+      var found: ServiceAddressList.Address?
+      func isThere(_ list: ServiceAddressList) -> Bool {
+        found = list.addresses.first { $0.address == address }
+        return found?.holder?.number == to.number && found?.isMoving == false
       }
-      guard isThere else {
+      guard try await ServiceWait(client, connection.timeout).until(isThere) else {
         throw CommandFailure(
-          "\(address) is not on node \(to) yet; run `kvctl address ls` to see why")
+          "\(address) is not on node \(to) yet; run `kvctl address ls` to see why. A witness, "
+            + "or a node without addresses.networks, holds no address")
+      }
+      guard found?.hook != nil || found?.definition["unit"] != nil else { return }
+      // They start only after the move, and their failure moves the address away again.
+      try await Task.sleep(for: .seconds(1))
+      guard isThere(try await client.serviceAddresses()) else {
+        throw CommandFailure(
+          "\(address) moved to node \(to), but did not stay there; see kvctl address ls")
       }
     }
   }

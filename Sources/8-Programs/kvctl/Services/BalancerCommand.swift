@@ -28,6 +28,13 @@ struct BalancerCommand: AsyncParsableCommand {
         valueName: "check"))
     var backendCheck: String?
 
+    func validate() throws {
+      for text in backends?.split(separator: ",") ?? [] where Balancer.Backend(text) == nil {
+        throw ValidationError(
+          "--backends: '\(text)' is not IP:PORT, or IP:PORT=WEIGHT with a weight from 0 to 32")
+      }
+    }
+
     func apply(to definition: inout AddressDefinition) {
       definition.set("backends", backends?.split(separator: ",").map(String.init))
       definition.set("backend_prefix", backendPrefix)
