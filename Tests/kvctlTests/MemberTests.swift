@@ -99,7 +99,7 @@ struct MemberTests {
     let shown = MemberReport(
       membership: membership([1: .voter, 2: .voter, 4: .joining], joint: true), document: []
     ).lines
-    #expect(shown[1].contains("voter, leader"))
+    #expect(shown[1].contains("voter, leads"))
     #expect(shown[3].contains("joining for n2") && shown[3].hasSuffix("1,234"))
     #expect(shown.last == "a membership change is in progress")
   }

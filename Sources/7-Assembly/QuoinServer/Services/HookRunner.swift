@@ -55,8 +55,8 @@ final class HookRunner {
         setting.log.info("\(text) succeeded")
       }
       completion(failure.map { "the \(verb) hook \($0)" })
-      // The record of a failed release stays, so that the next start repeats it.
-      return verb == .release && failure == nil
+      // A failed release is not repeated: by then another node may hold the address.
+      return verb == .release
         ? record(subject, isHeld: false) : setting.loop.makeSucceededVoidFuture()
     }.nonisolated()
   }

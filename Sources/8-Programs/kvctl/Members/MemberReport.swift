@@ -36,7 +36,7 @@ struct MemberReport {
   private func words(_ member: MembershipAnswer.Member) -> String {
     var words = member.standing.rawValue
     if let old = member.replaces { words += " for \(old)" }
-    if member.id == membership.leader { words += ", leader" }
+    if member.id == membership.leader { words += ", leads" }
     return words
   }
 }

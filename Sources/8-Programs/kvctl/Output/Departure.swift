@@ -65,7 +65,8 @@ enum Departure {
       exit(Status.done.rawValue)
     }
     let message = Kvctl.message(for: error)
-    Terminal.complain(message + (message.hasSuffix(".") ? "" : ".") + " See kvctl --help.")
+    Terminal.complain(
+      message + (".?".contains(message.last ?? " ") ? "" : ".") + " See kvctl --help.")
     exit(Status.usage.rawValue)
   }
 }

@@ -18,7 +18,7 @@ struct ContextCommand: ParsableCommand {
       var table = Table([("CURRENT", .left), ("NAME", .left), ("ENDPOINTS", .left)])
       for name in ClusterContext.names {
         let urls = (try? ClusterContext(named: name).urls) ?? []
-        table.add([name == ClusterContext.current ? "*" : "", name, urls.joined(separator: ", ")])
+        table.add([name == ClusterContext.current ? "*" : "", name, urls.joined(separator: ",")])
       }
       try Printer.print(table.lines)
     }

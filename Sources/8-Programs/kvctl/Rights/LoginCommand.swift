@@ -10,7 +10,7 @@ struct LoginCommand: AsyncParsableCommand {
     discussion: """
       With a URL, the endpoints and the CA are saved as a context, which later commands use. \
       Compare the CA's fingerprint with that of kvctl ca show on a member. https:// can be \
-      omitted, unless the only argument is a host name, which is taken for a user name.
+      omitted before an IP address, and before a domain name that a user name follows.
 
       The token is saved in ~/.config/quoin/login and used only for the same endpoints. It expires \
       after 12 hours, or when the user's password or permissions change. kvctl logout deletes it.
@@ -33,7 +33,7 @@ struct LoginCommand: AsyncParsableCommand {
     if let index = words.firstIndex(where: { $0.contains("://") }) { return index }
     if let index = words.firstIndex(where: Self.isAddress) { return index }
     // A host name looks like a user name, unless something else shows that it is none.
-    let isHost = words.count > 1 || fingerprint != nil || connection.access.user != nil
+    let isHost = fingerprint != nil || words.count > 1 && words[0].contains(".")
     return isHost ? words.indices.first : nil
   }
 

@@ -147,6 +147,7 @@ struct BalancerCommand: AsyncParsableCommand {
         """,
       aliases: ["list"])
 
+    @OptionGroup var width: WidthOption
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
@@ -164,16 +165,17 @@ struct BalancerCommand: AsyncParsableCommand {
           ("backends", definition["backends"]), ("prefix", definition["backend_prefix"]),
           ("state", health?.remark),
         ]
-        try Printer.print([address.name] + lines.flatMap { Self.field($0, $1) })
+        let isWide = width.isWide
+        try Printer.print([address.name] + lines.flatMap { Self.field($0, $1, isWide: isWide) })
       }
     }
 
     /// A labelled value within 80 columns. A list continues on further lines.
-    static func field(_ label: String, _ text: String?) -> [String] {
+    static func field(_ label: String, _ text: String?, isWide: Bool = false) -> [String] {
       guard let text else { return [] }
       let spaced = text.replacing(", ", with: ",").replacing(",", with: ", ")
       // A key prefix is shown verbatim.
-      let parts = label == "prefix" ? [text] : Table.fold(spaced, 67)
+      let parts = isWide || label == "prefix" ? [text] : Table.fold(spaced, 67)
       return parts.enumerated().map { number, part in
         let label = number == 0 ? label : ""
         return "  " + label + String(repeating: " ", count: 10 - label.count) + part

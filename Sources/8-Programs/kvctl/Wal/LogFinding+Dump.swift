@@ -28,12 +28,12 @@ extension LogFinding {
       return ["segment   \(segment.path) after \(segment.base)\(reset)"]
     case .record(let record, let entries):
       let lost = record.lostIdentity.map {
-        ["corrupt   \(record.path) at byte \($0): one of the record's two headers is corrupt"]
+        ["damaged   \(record.path) at byte \($0): one of the record's two headers is corrupt"]
       }
       return (lost ?? []) + entries.map { "\(record.isFill ? "fill  " : "")\($0.text)" }
     case .faulty(let record):
       return [
-        "corrupt   entries \(record.first) to \(record.last): record body at \(record.path) "
+        "faulty    \(record.first) to \(record.last): record body at \(record.path) "
           + "byte \(record.offset) is corrupt"
       ]
     case .tornTail(let path, let offset): return ["torn tail \(path) at byte \(offset)"]
