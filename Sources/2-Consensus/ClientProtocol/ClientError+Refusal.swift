@@ -4,7 +4,7 @@ extension ClientError {
     let (code, message): (Code, String) =
       switch refusal {
       case .compacted(let oldest):
-        (.compacted, "that revision was compacted; the oldest kept is \(oldest.number)")
+        (.compacted, "the requested revision was compacted; the oldest kept is \(oldest.number)")
       case .futureRevision(let current):
         (.futureRevision, "that revision does not exist yet; the newest is \(current.number)")
       case .duplicateKey: (.badRequest, "the transaction writes the same key more than once")
@@ -78,8 +78,9 @@ extension ClientError {
   }
 
   private static let serviceConflict =
-    "a grouped address or a unit can belong to only one service address, and the group, unit "
-    + "and stop timeout cannot be changed; remove the service address and add it again"
+    "a grouped address or a systemd unit can belong to only one service address. The group, "
+    + "unit and stop timeout cannot be changed; remove the service address (`kvctl address "
+    + "rm`) and add it again"
 }
 
 extension StoreRefusal {

@@ -73,7 +73,7 @@ extension GuardRefusal: CustomStringConvertible {
   package var description: String {
     switch self {
     case .staleTerm(let known): "the address was already claimed in term \(known.number)"
-    case .late: "the lease had already expired"
+    case .late: "the address lease had already expired"
     case .conflict(let host): "address conflict with \(host); remove the address from that host"
     case .unavailable(let reason): reason
     }
@@ -85,7 +85,7 @@ extension GuardLoss: CustomStringConvertible {
     switch self {
     case .carrier: "the link is down"
     case .deleted: "another program removed the address or its nftables fence"
-    case .expired: "its lease expired before it was renewed"
+    case .expired: "the address lease expired before it was renewed"
     }
   }
 }

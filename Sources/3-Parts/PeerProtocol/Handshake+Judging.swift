@@ -74,18 +74,19 @@ extension Handshake.Refusal: CustomStringConvertible {
       "it belongs to another cluster (\(cluster)): check the peer addresses"
     case .otherEpoch(let cluster):
       "it belongs to recovery epoch \(cluster.epoch) of this cluster (epoch ID "
-        + "\(cluster.epochID)); wipe the nodes of the abandoned recovery epoch and add them again"
+        + "\(cluster.epochID)); rejoin each node of the abandoned recovery epoch with kvctl "
+        + "setup --join TOKEN --reset"
     case .wrongNode(let node): "node \(node) listens at that address: check the peer addresses"
     case .duplicateNode(let node):
       "two processes use node ID \(node); stop the one on the copied disk or cloned machine, "
         + "and give it its own ID and an empty data directory"
     case .unknownLevel(let levels):
-      "the cluster is at feature \(levels.lowerBound), which one of the two binaries does "
-        + "not support: upgrade the older node"
+      "the cluster is at feature level \(levels.lowerBound), which one of the two binaries "
+        + "does not support: upgrade the older node"
     case .unknownMember(let node): "\(node) is not a member: it was removed or never added"
     case .replacedDisk(let disk):
-      "the cluster expects disk \(disk) for this node ID; waiting for the leader to admit the new "
-        + "disk"
+      "the cluster expects disk ID \(disk) for this node ID; waiting for the leader to admit "
+        + "the new disk"
     }
   }
 }

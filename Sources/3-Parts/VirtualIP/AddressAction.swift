@@ -37,7 +37,10 @@ extension AddressRefusal {
   package var sentence: String {
     switch self {
     case .busy:
-      "the address is in use on this host, or its previous holder has not released it; see ss -ltnp"
+      """
+      the address is in use on this host, or its previous holder has not released it; find the \
+      process with ss -ltnp
+      """
     case .conflict(let stranger):
       """
       address conflict with \(stranger), which is not a cluster member; remove the address from \
@@ -66,10 +69,10 @@ extension AddressLoss: CustomStringConvertible {
   package var description: String {
     switch self {
     case .carrier: "the link is down"
-    case .deleted: "another program removed it from the interface"
+    case .deleted: "another program removed the address from the interface"
     case .conflict(let host): "address conflict with \(host); remove the address from that host"
     case .guardGone: "vipguard has exited"
-    case .expired: "its lease expired before it was renewed"
+    case .expired: "the address lease expired before it was renewed"
     }
   }
 }

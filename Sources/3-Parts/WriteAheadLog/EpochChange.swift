@@ -104,8 +104,8 @@ public struct EpochChange<Files: FileSystem> {
         Damage(
           path: prepared, offset: 0, finding: "the new data has no snapshot",
           remedy:
-            "move the identity file and the other files in \(aside) back, then run the "
-            + "recovery again"
+            "move the identity file and the other files in \(aside) back into the data "
+            + "directory, then run the recovery again"
         ))
     }
     return try SnapshotReader(files, path: place + SnapshotFormat.path(position)).descriptor

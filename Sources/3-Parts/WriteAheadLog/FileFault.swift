@@ -32,7 +32,8 @@ extension FileFault: CustomStringConvertible {
     case 12: "out of memory"
     case 20: "not a directory"
     case 21: "is a directory"
-    case 23, 24: "too many open files; raise the limit"
+    case 23, 24:
+      "too many open files; raise the limit (ulimit -n, or LimitNOFILE in the systemd unit)"
     case 27: "file too large"
     case 30: "read-only file system"
     case _: "error \(code)"

@@ -93,7 +93,9 @@ public struct LogInspection<Files: FileSystem> {
       throw .damaged(
         Damage(
           path: reader.path, offset: scanner.position,
-          finding: "unreadable record; the data at byte \(proof) shows that it was synced to disk"))
+          finding:
+            "unreadable record; the data at byte \(proof) shows that the record was synced to disk")
+      )
     }
     if isLast, try scanner.hasTraces() {
       visit(.tornTail(path: reader.path, offset: scanner.position))

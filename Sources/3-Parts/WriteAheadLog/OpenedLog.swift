@@ -194,7 +194,7 @@ struct OpenedLog<Files: FileSystem> {
       throw .damaged(
         Damage(
           path: path, offset: identity.offset, finding: "unsupported record: \(error)",
-          remedy: "run the version that wrote it"))
+          remedy: "run the Quoin version that wrote it"))
     }
     // When a record replaces entries that were skipped, those are needed after all.
     isMisread = identity.kind == .append && replay.hasPassed(identity.first)
@@ -212,7 +212,8 @@ struct OpenedLog<Files: FileSystem> {
     _ notes: inout [RecoveryNote]
   ) throws(LogFault) {
     if let proof = try scanner.evidenceOfDurability() {
-      throw Self.gap(scanner, "the record at byte \(proof) shows that it had been synced")
+      throw Self.gap(
+        scanner, "the record at byte \(proof) shows that the unreadable record had been synced")
     }
     if try scanner.hasTraces() {
       notes.append(.tornTailCut(path: reader.path, offset: scanner.position))

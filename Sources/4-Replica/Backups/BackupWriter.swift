@@ -102,7 +102,8 @@ package struct BackupWriter<Files: FileSystem> {
     do throws(LogFault) {
       try SnapshotReader(files, path: file.name).verify()
       guard decodes(file.name) else {
-        throw .damaged(Damage(path: file.name, offset: 0, finding: "its state cannot be decoded"))
+        throw .damaged(
+          Damage(path: file.name, offset: 0, finding: "the snapshot's state cannot be decoded"))
       }
     } catch {
       try? files.remove(file.name)

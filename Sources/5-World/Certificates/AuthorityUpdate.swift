@@ -18,7 +18,7 @@ package struct AuthorityUpdate: Sendable {
     trusting trusted: [TrustedAuthority], signingWith active: Authority? = nil, by signer: Authority
   ) throws(CertificateFault) {
     let text = try KeyedCertificate.text(trusted.map(\.certificate)) + (active?.keyText ?? "")
-    let signature = try CertificateFault.naming("cannot sign the update") {
+    let signature = try CertificateFault.naming("cannot sign the CA update") {
       try signer.key.signature(for: Self.message(text))
     }
     self.init(text: text, signature: signature.rawRepresentation.base64EncodedString())
@@ -45,7 +45,7 @@ extension CertificateFolder {
     }
     let certificates = try KeyedCertificate.certificates(update.text)
     guard let current = try authority(), certificates.contains(current.certificate) else {
-      throw CertificateFault("the update omits the CA that this node uses for signing")
+      throw CertificateFault("the CA update omits the CA that this node uses for signing")
     }
     var next: Authority?
     if update.text.contains("PRIVATE KEY") {

@@ -81,7 +81,8 @@ extension CertificateFolder {
     for node: UInt64, at place: String, _ now: Date
   ) throws(CertificateFault) -> JoinToken {
     guard let authority = try authority() else {
-      throw CertificateFault("\(path) does not contain the CA's key: use another node")
+      throw CertificateFault(
+        "\(path) does not contain the CA's key: run this command on another member")
     }
     try SecretFile.makeDirectory(tokens)
     for (name, token) in try outstanding() where token.end < now { unlink("\(tokens)/\(name)") }

@@ -198,8 +198,9 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     state.withLock { state in
       guard let plan = state.plan, plan.isAheadOfNode, batch.confirmed != nil else { return true }
       state.chainFailure =
-        "backup.to has files up to index \(plan.reach), which this cluster has not reached: they "
-        + "are from an earlier restore of the same snapshot; move them away"
+        "backup.to has files up to log index \(plan.reach), which this cluster has not "
+        + "reached: they are from an earlier restore of the same snapshot; move those files "
+        + "out of backup.to"
       state.plan = nil
       return false
     }

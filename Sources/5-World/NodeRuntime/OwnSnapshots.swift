@@ -45,7 +45,9 @@ struct OwnSnapshots<Files: FileSystem & Sendable>: Sendable {
       let file = try write(view, by: writer, rest: { _ in }, until: { BootClock.now() >= end })
       let index = descriptor.position.index.number
       log.info(
-        file == nil ? "abandoned the shutdown snapshot" : "wrote the shutdown snapshot at \(index)")
+        file == nil
+          ? "abandoned the shutdown snapshot; the next start replays the log instead"
+          : "wrote the shutdown snapshot at \(index)")
     } catch {
       log.error("could not write the shutdown snapshot: \(error)")
     }

@@ -199,7 +199,11 @@ where Files: Sendable {
       log.error("rejected the snapshot at index \(position.index.number): \(reason)")
     case .changedLevel(let level):
       log.notice(
-        "the cluster is at feature \(level); binaries that do not support it can no longer join")
+        """
+        the cluster is at feature level \(level); binaries that do not support it can no longer \
+        join
+        """
+      )
     case .changedMembership(let membership):
       log.notice("membership changed: \(Self.words(membership))")
       let isMember = membership.members[replica.state.settings.id] != nil
@@ -207,7 +211,7 @@ where Files: Sendable {
       if wasMember, !isMember,
         replica.state.core.membership?.members[replica.state.settings.id] == nil
       {
-        log.notice("this node was removed from the cluster; stop it and delete its data")
+        log.notice("this node was removed from the cluster; stop it and delete its data directory")
       }
       wasMember = isMember
     case .transfersLeadership(let reason): log.warning("transferring leadership: \(reason)")
@@ -222,8 +226,9 @@ where Files: Sendable {
       didQuarantine()
       log.error(
         """
-        the state differs from the quorum's at index \(quarantine.agreed.index.number); this \
-        node rejects reads until its state is replaced by a snapshot from another node
+        this node's key-value state differs from the quorum's at index \
+        \(quarantine.agreed.index.number); this node rejects reads until its state is replaced \
+        by a snapshot from another node
         """
       )
     }

@@ -29,7 +29,7 @@ final class EncryptionDetector: ChannelInboundHandler, RemovableChannelHandler {
       }
     } else if !security.allowsPlain {
       return connection.refuse(
-        "it does not use TLS, but tls.members is on here; rejoin it with kvctl setup --join")
+        "the peer does not use TLS, but tls.members is on here; rejoin it with kvctl setup --join")
     }
     context.fireChannelRead(wrapInboundOut(bytes))
     pipeline.removeHandler(context: context, promise: nil)

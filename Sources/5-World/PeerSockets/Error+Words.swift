@@ -25,16 +25,17 @@ extension Error {
     func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
     let advice = "compare the output of kvctl ca show and the clocks on both machines"
     if mentions("CERTIFICATE_VERIFY_FAILED", "unableToValidateCertificate") {
-      return "its TLS certificate has expired or is not signed by this cluster's CA; \(advice)"
+      return
+        "the peer's TLS certificate has expired or is not signed by this cluster's CA; \(advice)"
     }
     if mentions("CERTIFICATE_REQUIRED", "PEER_DID_NOT_RETURN_A_CERTIFICATE") {
       return "no TLS client certificate was presented; only members may use the peer port"
     }
     if mentions("ALERT_UNKNOWN_CA", "ALERT_DECRYPT_ERROR", "_CERTIFICATE") {
-      return "it rejects this node's TLS certificate; \(advice)"
+      return "the peer rejects this node's TLS certificate; \(advice)"
     }
     if mentions("WRONG_VERSION_NUMBER", "HTTP_REQUEST") {
-      return "it does not use TLS; check the peer address, and tls.members on both nodes"
+      return "the peer does not use TLS; check the peer address, and tls.members on both nodes"
     }
     guard mentions("SSL", "sslError", "handshakeFailed") else { return nil }
     return "TLS error; check the peer address, and tls.members on both nodes"

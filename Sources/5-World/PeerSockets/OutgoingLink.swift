@@ -239,7 +239,8 @@ final class OutgoingLink {
       if isEncrypted {
         guard let peer = hub.security?.peer(on: channel) else {
           return give(
-            up: channel, unreachable("its TLS certificate is not a cluster member's certificate"))
+            up: channel,
+            unreachable("the peer's TLS certificate is not a cluster member's certificate"))
         }
         guard peer.node == identity.node else {
           return give(

@@ -17,12 +17,12 @@ extension PeerHub {
   func doubt(_ hello: Handshake.Hello, shownBy peer: ProvenPeer?) -> String? {
     let node = hello.identity.node
     guard let peer else {
-      return "it claims to be node \(node.number) but presented no certificate"
+      return "the peer claims to be node \(node.number) but presented no certificate"
     }
     guard peer.node != node else { return nil }
     return
       """
-      it claims to be node \(node.number) but presented the certificate of node \
+      the peer claims to be node \(node.number) but presented the certificate of node \
       \(peer.node.number)
       """
   }

@@ -40,10 +40,10 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
 
   package var description: String {
     switch self {
-    case .refused(let refusal): "it rejects this node: \(refusal)"
+    case .refused(let refusal): "the peer rejects this node: \(refusal)"
     case .unsuitable(.replacedDisk(let disk)):
-      "its disk ID is no longer \(disk); replication resumes once the leader has admitted "
-        + "the new disk"
+      "the peer's disk ID is no longer \(disk); replication resumes once the leader has "
+        + "admitted the new disk"
     case .unsuitable(let refusal): "unexpected peer: \(refusal)"
     case .unreachable(let reason): "cannot reach \(reason)"
     }

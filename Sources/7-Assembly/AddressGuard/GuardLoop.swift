@@ -109,7 +109,7 @@ final class GuardLoop {
   private func admit() throws {
     guard let (socket, who) = listener.accept() else { return }
     guard who.user == 0 || who.user == user else {
-      say("rejected process \(who.process) of user \(who.user)")
+      say("rejected a connection from process \(who.process) of user \(who.user)")
       _ = socket.send(
         GuardReply.unusable(
           "user \(who.user) is not allowed to use this vipguard; see its --uid option"
@@ -217,7 +217,7 @@ final class GuardLoop {
     case .unusable(let reason): sayOnce(name + reason)
     case .claimed(let term): say("\(name)holds the address in term \(term.number)")
     case .refused(let term, let why):
-      sayOnce("\(name)rejected the claim of term \(term.number): \(why)")
+      sayOnce("\(name)rejected kvnode's claim of the address in term \(term.number): \(why)")
     case .released(let term): say("\(name)released the address held in term \(term.number)")
     case .lost(let term, let loss):
       say("\(name)lost the address held in term \(term.number): \(loss)")

@@ -171,7 +171,7 @@ final class LinuxMachine: Machine {
     let post = post(at: place)
     let table = ForwardingTable(for: place.address)
     if forwarding != nil, post.gate == nil {
-      throw MachineFault("a balancer needs the nftables fence, which this kernel lacks")
+      throw MachineFault("a load balancer needs the nftables fence, which this kernel lacks")
     }
     guard forwarding == nil || table.isForwardingEnabled(on: place.interface) else {
       throw MachineFault("IP forwarding is off on \(place.interface): run kvctl setup --balancer")

@@ -32,7 +32,8 @@ package struct HeldCommand {
     guard command.state.isGone, let status = command.state.exitStatus else {
       let cause =
         command.state.isAbandoned
-        ? "its supervisor was killed" : "they belong to another user or are blocked in the kernel"
+        ? "the command's supervisor process was killed"
+        : "they belong to another user or are blocked in the kernel"
       throw CommandFailure(
         "cannot kill all processes of \(words[0]): \(cause); kill them manually now, before "
           + "the lock expires")

@@ -9,8 +9,8 @@ struct Kvctl: AsyncParsableCommand {
     commandName: "kvctl", abstract: "Command-line client and admin tool for Quoin clusters.",
     discussion: """
       Keys are byte strings. In key arguments and in tables, a backslash starts an escape: \\\\ \
-      \\t \\n \\r, or \\xHH for any byte. Values are read and printed verbatim, except by ls, \
-      load, watch and tables, which use the same escapes.
+      \\t \\n \\r, or \\xHH for any byte. Values are normally read and printed verbatim. The \
+      commands ls, load and watch, and all tables, use these escapes for values too.
 
       A command's options can also precede it: kvctl --endpoints host:port status. A node ID can \
       be written as 3 or n3.

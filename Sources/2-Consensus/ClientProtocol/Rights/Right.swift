@@ -27,14 +27,28 @@ extension RightsFault {
     case .noSuchUser: (.notFound, "there is no such user: `kvctl user ls` lists them")
     case .roleExists: (.alreadyExists, "the role already exists")
     case .noSuchRole: (.notFound, "there is no such role: `kvctl role ls` lists them")
-    case .roleNotGranted: (.notFound, "the user does not have that role")
-    case .permissionNotGranted: (.notFound, "the role has no permission for exactly that range")
+    case .roleNotGranted:
+      (.notFound, "the user does not have that role; see `kvctl user ls -o table`")
+    case .permissionNotGranted:
+      (.notFound, "the role has no permission for exactly that range; see `kvctl role ls -o table`")
     case .noRoot:
       (.badRequest, "authentication needs the user root: add it first, or use `kvctl auth enable`")
     case .rootLacksRole:
-      (.badRequest, "authentication needs the user root to have the root role: grant it first")
+      (
+        .badRequest,
+        """
+        authentication needs the user root to have the root role: grant it first with `kvctl \
+        user grant root root`
+        """
+      )
     case .rootLacksPassword:
-      (.badRequest, "authentication needs the user root to have a password: set one first")
+      (
+        .badRequest,
+        """
+        authentication needs the user root to have a password: set one first with `kvctl user \
+        passwd root`
+        """
+      )
     case .rootIsNeeded:
       (
         .badRequest,

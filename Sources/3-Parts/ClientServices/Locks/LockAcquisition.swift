@@ -196,7 +196,12 @@ package struct LockAcquisition: Sendable {
     guard current.slots == slots else {
       guard obstacle == nil else { throw unavailable }
       throw ClientError(
-        .locked, "the lock has \(current.slots) slots, not \(slots)", outcome: .notApplied,
+        .locked,
+        """
+        the lock has \(current.slots) slots, not \(slots); all clients of a semaphore must \
+        request the same number of slots
+        """,
+        outcome: .notApplied,
         retryable: false)
     }
     guard position >= slots else {
@@ -231,8 +236,9 @@ extension ClientError {
   fileprivate static func lockDenied(_ name: Bytes) -> ClientError {
     ClientError(
       .permissionDenied,
-      "this needs read and write permission for all keys of the lease and for the prefix "
-        + "'\(String(decoding: name, as: UTF8.self))/'; grant access with `kvctl role permit`",
+      "acquiring the lock needs read and write permission for all keys of the lease and for "
+        + "the prefix '\(String(decoding: name, as: UTF8.self))/'; grant access with `kvctl role "
+        + "permit`",
       outcome: .notApplied, retryable: false)
   }
 

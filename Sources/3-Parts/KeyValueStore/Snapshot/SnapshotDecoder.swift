@@ -118,7 +118,7 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
       try builder.addItem(of: table, version: version, from: &item)
       try item.finish()
     } catch .truncated {
-      throw .inconsistent("an item of the table \(table) ends too early")
+      throw .inconsistent("an item of the snapshot table \(table) ends too early")
     }
     guard table == .operations, builder.level < OperationTable.uniqueNames else { return }
     lastOperation = try start.readRaw(reader.offset - start.offset)

@@ -97,7 +97,7 @@ extension StoreView {
     _ version: UInt8, of table: Table.Type
   ) throws(DecodingFault) {
     guard (1...table.version).contains(version) else {
-      throw .unknown("version of the table \(table.name)", value: UInt64(version))
+      throw .unknown("format version of the snapshot table \(table.name)", value: UInt64(version))
     }
   }
 }

@@ -118,7 +118,7 @@ struct ClusterAddress: Sendable {
     case .lost(let term, .guardGone):
       if terms?.tier != .loopback { fitness.addressFailed(in: term, at: node.now) }
       absence.refused(
-        "the connection to vipguard was lost, so the node cannot hold the VIP in this term",
+        "the connection to vipguard was lost, so the node cannot hold the VIP in this Raft term",
         at: node.now)
     case .lost, .mayHold, .leased, .mustRelease: break
     }

@@ -23,18 +23,25 @@ extension ClientError {
     "no leader: fewer than a majority of the voters can reach each other; start the missing nodes")
   static let noLeaderInTime = transient(
     .noQuorum,
-    "the timeout expired before a leader received the request; allow more time (timeout_ms), and "
-      + "see `kvctl status` if it recurs")
+    "the timeout expired before a leader received the request; allow more time (--timeout or "
+      + "timeout_ms), and see `kvctl status` if this recurs"
+  )
   static let cutOff = transient(
     .noQuorum,
-    "this node has had no leader for ten seconds, so its permissions may be out of date; use "
-      + "another node")
+    "this node has had no leader for ten seconds, so its copy of the RBAC permissions may be "
+      + "out of date; use another node"
+  )
   static let corruptState = transient(
     .starting, "this node's state is corrupt and is being replaced; use another node")
   static let diskFull = transient(
     .diskFull, "the leader's disk is full; nothing was lost, and writes resume once there is space")
   static let snapshotFailed = transient(
-    .diskFull, "the snapshot could not be written; see the node's log, free space and retry")
+    .diskFull,
+    """
+    the snapshot could not be written; see the node's log for the cause, free up disk space if \
+    needed, and retry
+    """
+  )
   static let needsSubscription = badRequest("a watch must be sent as a streaming request")
   static let namesCaller = badRequest("a client cannot specify the caller of a command")
   static let logReplaced = unknown(
@@ -42,7 +49,10 @@ extension ClientError {
     "a new leader's snapshot replaced the log; the request may or may not have been applied")
 
   static func notLeader(_ leader: LeaderHint?) -> Self {
-    transient(.notLeader, "this node is not the leader; use the leader", leader: leader)
+    transient(
+      .notLeader,
+      "this node is not the leader; send the request to the leader (see `kvctl status`)",
+      leader: leader)
   }
 
   static func memoryFull(at level: Level) -> Self {
@@ -155,11 +165,14 @@ extension ClientError {
     case .alreadyVoter(let node): self = .badRequest("node \(node.number) is already a voter")
     case .notVoter(let node): self = .notVoter(node)
     case .lastVoter(let node):
-      self = .badRequest("node \(node.number) is the last voter: add another one first")
+      self = .badRequest(
+        "node \(node.number) is the last voter: add another one first with `kvctl member add`")
     case .addressTaken(let node):
       self = .badRequest("node \(node.number) already uses that address; choose another one")
     case .tooManyMembers:
-      self = .badRequest("the cluster has the maximum number of members: remove one first")
+      self = .badRequest(
+        "the cluster has the maximum number of members: remove one first with `kvctl member remove`"
+      )
     }
   }
 }

@@ -59,7 +59,8 @@ package struct SnapshotMending<Files: FileSystem> {
         return .mended(file, try SnapshotLoading.load(file.path, on: files))
       } catch {
         throw LogFault.damaged(
-          Damage(path: file.path, offset: 0, finding: "its state cannot be loaded: \(error)"))
+          Damage(
+            path: file.path, offset: 0, finding: "the snapshot's state cannot be loaded: \(error)"))
       }
     }
   }

@@ -154,7 +154,8 @@ struct Snapshots: Sendable {
   mutating func loaded(_ snapshot: SnapshotDescriptor, _ store: Store, _ node: inout ReplicaState) {
     guard store.stateHash == snapshot.stateHash else {
       return node.effects.events.append(
-        .refusedSnapshot(snapshot.position, reason: "its state does not match the stored hash"))
+        .refusedSnapshot(
+          snapshot.position, reason: "the snapshot's state does not match the stored hash"))
     }
     // Two may be ready in one step, and consensus chooses (pitfall 36).
     received.append((snapshot, store))

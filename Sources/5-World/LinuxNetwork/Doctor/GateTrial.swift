@@ -38,8 +38,8 @@ enum GateTrial {
             subject: "gate", weight: .caution,
             remark:
               "the nftables fence test failed (\(error)); without the fence, failover waits "
-              + "several seconds for the address to expire. The fence requires nf_tables with "
-              + "the netdev family"
+              + "several seconds for the VIP's address lifetime to expire. The fence requires "
+              + "nf_tables with the netdev family"
           )
         )
       }

@@ -115,7 +115,7 @@ package struct HostReport: Hashable, Sendable {
         return [
           .init(
             subject: name, weight: .caution,
-            remark: "\(address), but the link is down; enable it with ip link set")
+            remark: "\(address), but the link is down; enable it with ip link set INTERFACE up")
         ]
       }
       return [
@@ -129,7 +129,8 @@ package struct HostReport: Hashable, Sendable {
     } catch .notEthernet {
       return [
         .init(
-          subject: name, weight: .fatal, remark: "not Ethernet: the address cannot be announced")
+          subject: name, weight: .fatal,
+          remark: "not Ethernet: the VIP cannot be announced on this interface")
       ]
     } catch {
       return [.init(subject: name, weight: .unknown, remark: "cannot be inspected: \(error)")]

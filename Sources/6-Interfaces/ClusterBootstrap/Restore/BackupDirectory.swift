@@ -37,7 +37,7 @@ package struct BackupDirectory {
     }
     // Their last second is known in part: enough to look at, not enough to overwrite keys with.
     guard !overwritesKeys, at.second == known.second else {
-      let cause = missing ?? "\(directory) has no sign of later backups"
+      let cause = missing ?? "\(directory) shows no evidence that later backups were made"
       let newest = missing == nil ? ", or leave out --at for the newest state" : ""
       throw CommandFailure("\(end): \(cause). Choose an earlier time\(newest); nothing was changed")
     }
@@ -92,8 +92,8 @@ package struct BackupDirectory {
         + "of each file name); move each cluster's files to a separate directory"
     case .tooEarly(let oldest): "the backups begin at \(oldest.utc): choose a later time"
     case .gap(let after, let until):
-      "the backups have a gap from \(after.utc) \(until.map { "to \($0.utc)" } ?? "on"): choose "
-        + "another time with --at, or add another node's files"
+      "the backups have a gap from \(after.utc) \(until.map { "to \($0.utc)" } ?? "on"): "
+        + "choose another time with --at, or copy another node's backup files into the directory"
     case .damaged(let name):
       """
       \(name) is corrupt or was written by a newer version; use another copy of it, or choose \

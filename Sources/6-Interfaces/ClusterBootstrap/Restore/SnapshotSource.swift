@@ -85,7 +85,7 @@ package struct SnapshotSource {
         throw damaged(SnapshotLoading.Fault.content(error).sentence)
       }
       read += UInt64(chunk.count)
-      monitor.update(share: nil, "read \(Figures.bytes(read)) of state")
+      monitor.update(share: nil, "read \(Figures.bytes(read)) of snapshot data")
     }
     do throws(SnapshotFault) {
       return try decoder.finish(stateHash: descriptor.stateHash)

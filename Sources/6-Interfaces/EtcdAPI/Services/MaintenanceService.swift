@@ -38,7 +38,11 @@ enum MaintenanceService {
     guard request.action != AlarmRequest.activate else {
       throw Status(
         .unimplemented,
-        "alarms cannot be set: a node that is out of space rejects writes automatically")
+        """
+        alarms cannot be set: a node that is out of space rejects writes automatically, and \
+        needs no alarm
+        """
+      )
     }
     guard request.action == AlarmRequest.list, request.alarm <= AlarmRequest.noSpace else {
       return answer(.success(context.response()))

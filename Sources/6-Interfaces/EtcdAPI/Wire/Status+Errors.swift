@@ -17,8 +17,8 @@ extension Status {
   /// One page does not hold all who stand at a lock, so the holder may be missing from it.
   static let queueTooLong = Status(
     .resourceExhausted,
-    "cannot determine the holder: too many or too large keys under this name; use a name "
-      + "that is not a prefix of other data"
+    "cannot determine the lock holder or election leader: too many or too large keys under "
+      + "this name; use a name that is not a prefix of other data"
   )
   static let noSuchLease = etcd(.notFound, "requested lease not found")
   static let leaseExists = etcd(.failedPrecondition, "lease already exists")

@@ -42,7 +42,9 @@ extension ClientConnection {
       server.gauges.heldBytes += size
     } else if case .range = reply.body {
       exchanges[place].state = .answered(
-        .refusal(Refusal(.overloaded("too many response bytes are buffered; try again later"))))
+        .refusal(
+          Refusal(.overloaded("too many response bytes are buffered on this node; try again later"))
+        ))
     } else {
       exchanges[place].state = .answered(.refusal(Refusal(.overloaded("cut off"))))
       cut()

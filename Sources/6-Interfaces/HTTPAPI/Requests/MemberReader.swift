@@ -75,8 +75,9 @@ struct MemberReader {
     }
     guard replaced != id else {
       throw .badRequest(
-        "a member cannot replace itself; start it on the new disk, and the leader admits it "
-          + "automatically")
+        "a member cannot replace itself; start the node with its new, empty disk, and the "
+          + "leader admits it automatically"
+      )
     }
     return .replace(NodeID(replaced), with: member)
   }

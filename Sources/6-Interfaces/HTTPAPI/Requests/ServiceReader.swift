@@ -117,7 +117,12 @@ struct ServiceReader {
     service.check = try check()
     service.options = try options.options(of: service)
     if service.policy == .follow, service.check == nil {
-      throw .badRequest("an address with the policy follow needs a check, which selects the holder")
+      throw .badRequest(
+        """
+        an address with the policy follow needs a check: it is assigned only to a node where \
+        that health check passes
+        """
+      )
     }
     return service
   }

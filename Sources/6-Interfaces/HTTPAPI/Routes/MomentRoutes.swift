@@ -19,7 +19,8 @@ enum MomentRoutes {
       switch (time, written) {
       case (let time?, nil): question = .revision(at: LogTime(milliseconds: time))
       case (nil, let written?): question = .writing(of: Revision(written))
-      case (nil, nil), (_?, _?): throw .badRequest("specify exactly one of time_ms and written")
+      case (nil, nil), (_?, _?):
+        throw .badRequest("specify exactly one of the parameters time_ms and written")
       }
       return .ask(.examine(question, try request.consistency()), .moment)
     }
@@ -32,8 +33,8 @@ extension ReplyForm {
     guard let found else {
       throw ClientError(
         .notFound,
-        "the history does not reach back that far: it was compacted (see history.keep), or "
-          + "the cluster was created later",
+        "the MVCC history does not reach back that far: it was compacted (see history.keep), "
+          + "or the cluster was created later",
         outcome: .notApplied, retryable: false)
     }
     response.json.beginObject()

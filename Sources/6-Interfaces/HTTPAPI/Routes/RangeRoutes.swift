@@ -38,7 +38,12 @@ enum RangeRoutes {
     if let text = parameters[.cursor] {
       let cursor = try Cursor(text: text)
       guard query.revision == nil || query.revision == cursor.revision else {
-        throw .badRequest("the cursor belongs to revision \(cursor.revision.number)")
+        throw .badRequest(
+          """
+          the cursor belongs to revision \(cursor.revision.number); omit the revision parameter \
+          when you pass a cursor
+          """
+        )
       }
       query.revision = cursor.revision
       query.after = cursor.lastKey

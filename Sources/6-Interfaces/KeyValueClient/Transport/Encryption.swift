@@ -139,7 +139,7 @@ private final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHan
 extension Error {
   /// Why a TLS handshake was rejected; nil for any other error, such as a broken connection.
   var tlsRejection: String? {
-    let otherName = "its certificate is not valid for this host name or address"
+    let otherName = "the server's certificate is not valid for this host name or address"
     if let error = self as? NIOSSLExtraError, error == .failedToValidateHostname {
       return otherName
     }
@@ -150,14 +150,19 @@ extension Error {
     let text = "\(self)"
     func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
     if mentions("WRONG_VERSION_NUMBER", "HTTP_REQUEST") {
-      return "it does not speak TLS: use http://, and omit the CA and client certificate"
+      return "the server does not speak TLS: use http://, and omit the CA and client certificate"
     }
     if mentions("CERTIFICATE_VERIFY_FAILED") {
-      return "its certificate has expired, or is not signed by a CA that this client trusts: "
+      return
+        "the server's certificate has expired, or is not signed by a CA that this client trusts: "
         + Encryption.untrustedAdvice
     }
     if mentions("CERTIFICATE_REQUIRED") {
-      return "it requires a client certificate (--cert and --key), or this is its peer port"
+      return
+        """
+        the server requires a client certificate (--cert and --key), or the endpoint is its \
+        peer port
+        """
     }
     if mentions("ALERT_CERTIFICATE_EXPIRED") {
       return "the client certificate has expired: replace it (--cert and --key)"
@@ -167,7 +172,8 @@ extension Error {
         "ALERT_UNKNOWN_CA", "ALERT_DECRYPT_ERROR", "ALERT_BAD_CERTIFICATE",
         "ALERT_CERTIFICATE_UNKNOWN", "ALERT_UNSUPPORTED_CERTIFICATE")
     else { return nil }
-    return "it does not accept the client certificate: use a valid one from the cluster's CA or "
-      + "from tls.users"
+    return
+      "the server does not accept the client certificate: use a valid one from the cluster's "
+      + "CA or from tls.users"
   }
 }

@@ -100,7 +100,7 @@ package struct CARotation {
         try await Dialing.client(endpoint, within: Self.timeout)
           .updateCA(step.text, signature: step.signature)
       } catch {
-        let cause = error.code == .notFound ? "it runs an older version" : error.message
+        let cause = error.code == .notFound ? "it runs an older version of Quoin" : error.message
         throw CommandFailure(
           "cannot update the CA of node \(member.id.number): \(cause). All members must be "
             + "updated; start, upgrade or remove that node, and repeat the command",
@@ -117,7 +117,12 @@ package struct CARotation {
     let members = try await members()
     let local = try LocalNode.all(in: directory).map(\.id)
     guard let place = members.first(where: { $0.id.number == own.id })?.clientAddress else {
-      throw CommandFailure("node \(own.id) is not a member of its cluster")
+      throw CommandFailure(
+        """
+        node \(own.id) is not a member of its cluster; run this command on a current member \
+        (see kvctl member ls)
+        """
+      )
     }
     let pending = try folder.rotation()
     let next = try (pending?.isCompromised == true ? pending?.next : nil) ?? .made()

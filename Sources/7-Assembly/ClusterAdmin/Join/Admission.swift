@@ -49,12 +49,15 @@ package struct Admission {
   {
     guard found.id == wanted else {
       return
-        "that address belongs to node \(found.id.number), not \(wanted.number): check the address"
+        """
+        the --client address belongs to node \(found.id.number), not \(wanted.number): check \
+        the address
+        """
     }
     guard let own = found.cluster, own != cluster else { return nil }
     return own.number == cluster.number
       ? "node \(wanted.number) has data from \(own.epochText), but this cluster is in "
-        + "\(cluster.epochText); stop the node, delete its data and restart it"
+        + "\(cluster.epochText); stop the node, empty its data directory and restart it"
       : "node \(wanted.number) has data from another cluster (\(own)); nothing was changed"
   }
 }

@@ -75,8 +75,9 @@ extension MachineSetup {
       guard own.number != target.number || own.epoch <= target.epoch else {
         throw CommandFailure(
           "this node is in recovery epoch \(own.epoch), which is newer than recovery epoch "
-            + "\(target.epoch) of the node at \(member); use --reset on that machine instead; "
-            + "nothing was changed")
+            + "\(target.epoch) of the node at \(member); use --reset on that machine instead "
+            + "(kvctl setup --join TOKEN --reset); nothing was changed"
+        )
       }
     }
     if !ServiceManager.isPresent { try StoppedNodes.checkIsIdle(existing.data) }
@@ -208,7 +209,12 @@ extension MachineSetup {
     var shared: [String: String] = [:]
     do throws(ClientError) { shared = try await cluster.sharedSettings() } catch {
       guard error.code == .notFound else { throw error }
-      monitor.warn("the member runs an older version: only its VIP is inherited")
+      monitor.warn(
+        """
+        the member contacted by --join runs an older version of Quoin: only its VIP setting is \
+        copied to this node; set history.keep and backup.to in node.yaml yourself
+        """
+      )
       if let vip = status.vip.flatMap({ Endpoint($0.address) }), !vip.isOfThisMachine {
         shared = ["vip.mode": "interface", "vip.address": vip.host]
       }

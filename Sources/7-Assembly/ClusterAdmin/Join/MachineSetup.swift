@@ -118,7 +118,12 @@ package struct MachineSetup {
       // A node that an earlier attempt has left waiting is restarted.
       guard try configured?.data.flatMap(NodeProcess.running) == nil else { return }
       return try await AddressCheck.checkAreFree(
-        [client, peer], "stop it, or choose --client-port and --peer-port; nothing was changed")
+        [client, peer],
+        """
+        stop the process that uses the port, or choose --client-port and --peer-port; nothing \
+        was changed
+        """
+      )
     }
     guard let configured, configured.data == existing.data,
       configured.client != client || configured.peer != peer

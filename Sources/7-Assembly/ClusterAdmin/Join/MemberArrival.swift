@@ -52,7 +52,7 @@ package struct MemberArrival {
       }
       guard !monitor.isInterrupted, ContinuousClock.now < end else {
         throw CommandFailure(
-          "stopped waiting; the membership change continues: see kvctl member ls")
+          "kvctl stopped waiting; the membership change continues: see kvctl member ls")
       }
       try? await Task.sleep(for: .milliseconds(100))
     }
@@ -70,11 +70,14 @@ package struct MemberArrival {
 
   private mutating func show(_ lag: UInt64?) {
     let name = "node \(node.number)"
-    guard let lag else { return monitor.update(share: nil, "\(name): the change is in progress") }
+    guard let lag else {
+      return monitor.update(share: nil, "\(name): the membership change is in progress")
+    }
     let first = max(firstLag ?? lag, lag, 1)
     firstLag = first
     monitor.update(
-      share: 1 - Double(lag) / Double(first), "\(name) is \(Figures.grouped(lag)) entries behind")
+      share: 1 - Double(lag) / Double(first),
+      "\(name) is \(Figures.grouped(lag)) log entries behind the leader")
   }
 
   private static func departure(of node: NodeID) -> CommandFailure {

@@ -14,8 +14,9 @@ package enum AddressCheck {
     let addresses = files.flatMap { [$0.client, $0.peer] } + virtualAddress(of: files)
     try await checkAreFree(
       addresses,
-      "stop it, or give the new cluster other addresses (--client-base, --peer-base, "
-        + "--vip); nothing was created")
+      "stop that process, or give the new cluster other addresses (--client-base, "
+        + "--peer-base, --vip); nothing was created"
+    )
   }
 
   /// Throws when somebody listens at the address of a node that does not run; its members would

@@ -54,7 +54,9 @@ package struct PreparedEpoch {
         throw CommandFailure(
           "some of these directories are already in recovery epoch \(epoch), and others were "
             + "not prepared for it; specify only those that contain epoch-\(epoch).new; wipe the "
-            + "others and add their nodes again once the cluster is running")
+            + "others (delete their contents), and add their nodes again with kvctl member add "
+            + "once the cluster is running"
+        )
       }
       return .anew
     }

@@ -145,8 +145,10 @@ extension RecoveryPlan {
     guard ours.epoch == theirs.epoch else {
       let old = ours.epoch < theirs.epoch ? copy : other
       throw CommandFailure(
-        "\(old.directory) is from an earlier recovery epoch of the cluster; omit it, then "
-          + "wipe it and add the node again once the cluster is running")
+        "\(old.directory) is from an earlier recovery epoch of the cluster; omit it. Once "
+          + "the cluster is running, empty that directory and add its node again with kvctl "
+          + "member add"
+      )
     }
     guard ours == theirs else {
       throw CommandFailure(

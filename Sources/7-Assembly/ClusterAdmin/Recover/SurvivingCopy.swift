@@ -57,7 +57,7 @@ extension SurvivingCopy {
           "\(directory) is not a node's data directory; specify directories such as "
             + "/var/lib/quoin/n1, and omit empty ones")
       }
-      throw CommandFailure("\(directory): \(error); omit it to continue without it")
+      throw CommandFailure("\(directory): \(error); omit this directory to continue without it")
     }
   }
 }

@@ -21,7 +21,11 @@ package struct AddressDefinition: Equatable {
   package init(_ address: ServiceAddressList.Address) throws(CommandFailure) {
     guard !address.definition.isEmpty else {
       throw CommandFailure(
-        "the cluster runs an older version: upgrade it, or use kvctl address add")
+        """
+        the cluster runs an older version of Quoin that cannot change individual options: \
+        upgrade it, or use kvctl address add to replace the whole definition
+        """
+      )
     }
     members = address.definition
   }
@@ -58,7 +62,8 @@ package struct AddressDefinition: Equatable {
   package mutating func clear(_ option: String) throws(CommandFailure) {
     let name = String(option.map { $0 == "-" ? "_" : $0 })
     guard name != "address", members.removeValue(forKey: name) != nil else {
-      throw CommandFailure("--clear \(option): the address has no such setting", status: .usage)
+      throw CommandFailure(
+        "--clear \(option): the service address has no such setting", status: .usage)
     }
     for dependent in Self.dependents[name] ?? [] { members[dependent] = nil }
   }

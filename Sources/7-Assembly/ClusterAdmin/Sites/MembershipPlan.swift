@@ -102,7 +102,8 @@ package enum MembershipPlan {
       }
       if let done { try report(done) } else { try await Task.sleep(for: .milliseconds(100)) }
     }
-    throw CommandFailure("stopped early (\(obstacle)): repeat the command to finish")
+    throw CommandFailure(
+      "the membership change stopped early (\(obstacle)): repeat the command to finish")
   }
 
   private func outlasts(_ node: NodeID) -> Bool {

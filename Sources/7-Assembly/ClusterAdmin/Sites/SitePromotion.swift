@@ -65,7 +65,9 @@ package struct SitePromotion {
         throw failure(
           "node \(id.number) has a leader, so the cluster is running: stop the lost site, or "
             + "use kvctl site switch. If this site has already been promoted, rejoin the other "
-            + "survivors with kvctl member token and --reset")
+            + "survivors: get a join command with kvctl member token on the promoted node, and "
+            + "run it with --reset on each of them"
+        )
       }
       guard survivors.contains(id) || response.cluster == nil else {
         throw failure("node \(id.number) is also running; list it as a survivor, or stop it")
@@ -76,8 +78,9 @@ package struct SitePromotion {
     }
     guard membership.voters.count(where: survivors.contains) <= membership.voters.count / 2 else {
       throw failure(
-        "the survivors form a quorum, so no promotion is needed; start and connect them to "
-          + "elect a leader")
+        "the survivors form a quorum, so no promotion is needed; start them and make sure "
+          + "that they can reach each other, and they will elect a leader"
+      )
     }
     return try survivors.filter { $0 != own }.map { id throws(CommandFailure) in
       guard let member = membership.members[id] else {
@@ -88,7 +91,8 @@ package struct SitePromotion {
       else {
         throw failure(
           "node \(id.number) did not report its log position at \(member.clientAddress); "
-            + "start it, or omit it and lose any writes that only it has")
+            + "start it, or omit it and lose any writes that only that node has"
+        )
       }
       return Survivor(id: id, address: member.clientAddress, last: last)
     }
@@ -145,7 +149,12 @@ package struct SitePromotion {
     defer { withExtendedLifetime(lock) {} }
     let final = try RecoveryPlan([SurvivingCopy(reading: node.data)])
     guard final.kept == plan.kept, final.cluster == plan.cluster else {
-      throw Self.failure("the log grew during the promotion, so a leader is still running")
+      throw Self.failure(
+        """
+        the log grew during the promotion, so a leader is still running; stop all nodes of the \
+        lost site and repeat the command
+        """
+      )
     }
     try RecoveryApplication(final, ReplayedState(final), keeping: nil).run()
   }

@@ -45,7 +45,7 @@ package struct EtcdImport: Sendable {
       guard error.code == .badRequest else { throw Self.unreachable(endpoint, error) }
       let advice =
         login == nil
-        ? "If it has authentication enabled, specify --etcd-user; for TLS, specify --etcd-cacert"
+        ? "If etcd has authentication enabled, specify --etcd-user; for TLS, specify --etcd-cacert"
         : "The user in --etcd-user needs read permission for every key"
       throw CommandFailure(
         "etcd at \(endpoint) rejected the request to read all keys. \(advice)", status: .usage)

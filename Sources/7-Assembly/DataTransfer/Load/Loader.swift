@@ -34,8 +34,9 @@ package struct Loader: ~Copyable {
     if let state {
       guard state.cluster == cluster else {
         throw CommandFailure(
-          "the state file belongs to cluster \(state.cluster), not to \(cluster): delete the "
-            + "state file to load all records into this cluster")
+          "the --state file belongs to cluster \(state.cluster), not to \(cluster): delete "
+            + "the state file to load all records into this cluster"
+        )
       }
       try source.skip(to: state.prefix)
     }

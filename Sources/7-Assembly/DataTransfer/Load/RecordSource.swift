@@ -88,8 +88,9 @@ package struct RecordSource: ~Copyable {
     while records < mark.records, try next() != nil {}
     guard self.mark == mark else {
       throw CommandFailure(
-        "\(name) is not the input that the state file was written for: "
-          + "load it with another --state file")
+        "\(name) is not the input that the state file was written for: pass a new file name "
+          + "to --state"
+      )
     }
   }
 

@@ -152,7 +152,7 @@ final class AddressHost {
     let timer = loop.schedule(after: left) { [weak self] in
       if left > .zero {
         self?.log.warning(
-          "vipguard did not confirm the release of the address before the lease expired")
+          "vipguard did not confirm the release of the address before its lease expired")
       }
       self?.endRelease()
     }

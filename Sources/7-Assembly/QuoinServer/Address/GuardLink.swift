@@ -134,7 +134,7 @@ final class GuardLink {
 
   private static func words(_ code: Int32, _ path: String) -> String {
     switch code {
-    case ENOENT, ECONNREFUSED: "no vipguard listens at \(path) (vip.guard): start it"
+    case ENOENT, ECONNREFUSED: "no vipguard listens at \(path) (vip.guard): start vipguard"
     case EACCES: "permission denied on \(path) (vip.guard); start vipguard with --uid \(getuid())"
     case EAGAIN: "vipguard at \(path) is not accepting connections"
     case _: "\(path) (vip.guard): \(String(cString: strerror(code)))"

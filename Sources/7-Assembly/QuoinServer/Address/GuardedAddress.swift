@@ -131,9 +131,10 @@ final class GuardedAddress: NodeAddress {
     }
     log.warning(
       """
-      vipguard has no nftables fence for \(name) (\(reason)): a frozen holder keeps the VIP for \
-      up to \(hello.lifetimeSeconds) s longer
-      """)
+      vipguard has no nftables fence for \(name) (\(reason)): if this node hangs, it keeps the \
+      VIP for up to \(hello.lifetimeSeconds) s longer
+      """
+    )
   }
 
   /// The cluster has to wait for the weakest of the addresses.

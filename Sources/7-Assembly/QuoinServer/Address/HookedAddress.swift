@@ -77,8 +77,8 @@ final class HookedAddress: NodeAddress {
     report.remark =
       obstacle.reason
         ?? """
-        \(program) moves the VIP without fencing: a frozen node keeps the VIP until another node \
-        claims it
+        \(program) moves the VIP without fencing: a node that hangs keeps the VIP until another \
+        node claims it
         """
     report.heldTerm = pendingClaims == 0 ? term : nil
     report.leaseLeftMilliseconds = report.heldTerm.map { _ in
@@ -143,7 +143,7 @@ final class HookedAddress: NodeAddress {
     } else if pendingClaims > 0 {
       failClaim("\(program) did not finish before the lease expired")
     } else {
-      log.error("the lease of term \(term.number) has expired")
+      log.error("the VIP lease of term \(term.number) has expired")
       _ = release()
       offer(.address(.lost(term, .expired)))
     }

@@ -50,7 +50,7 @@ final class LoopbackAddress: NodeAddress {
     report.mode = .loopback
     report.endpoints = [host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"]
     report.tier = .loopback
-    report.remark = "loopback mode has no fencing: a frozen holder keeps the VIP"
+    report.remark = "loopback mode has no fencing: a node that hangs keeps the VIP"
     report.heldTerm = held
     return report
   }

@@ -52,7 +52,7 @@ struct Bootstrap: Sendable {
       log.warning(
         """
         cluster.secret does not contain this cluster's CA, so a replica with an empty volume \
-        cannot rejoin: update it from kvctl ca export
+        cannot rejoin: update the secret with the CA from kvctl ca export
         """
       )
     } catch {
@@ -167,11 +167,16 @@ struct Bootstrap: Sendable {
     defer { client.close() }
     let node = try await client.node()
     guard node.id == place.id else {
-      throw CommandFailure("it identifies as node \(node.id.number): its cluster.founders differ")
+      throw CommandFailure(
+        """
+        that replica identifies as node \(node.id.number): cluster.founders must be the same on \
+        all replicas
+        """
+      )
     }
     if let cluster = node.cluster { return .member(of: cluster) }
     guard let state = node.founding else {
-      throw CommandFailure("it is not an initial member (cluster.founders)")
+      throw CommandFailure("that replica is not an initial member (cluster.founders)")
     }
     return .empty(try FoundingState(decoding: state))
   }

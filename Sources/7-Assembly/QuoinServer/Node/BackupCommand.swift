@@ -66,7 +66,8 @@ struct BackupCommand {
   /// - Returns: why `version` was not copied; nil: it was.
   mutating func abandon(_ version: Version) -> String? {
     guard let run = running else {
-      return copied == version ? nil : failure ?? "there was no time to run backup.command"
+      return copied == version
+        ? nil : failure ?? "there was no time to run backup.command before the node shut down"
     }
     run.process.kill()
     running = nil

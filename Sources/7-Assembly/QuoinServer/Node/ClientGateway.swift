@@ -72,7 +72,7 @@ final class ClientGateway: RequestPort {
       if lag > 0 {
         "\(lag) committed entries are not applied yet"
       } else if hasLeader, !replica.hasAppliedInTerm {
-        "no entry of the current leader is applied yet"
+        "this node has not yet applied a log entry from the current leader"
       } else {
         ""
       }
@@ -94,7 +94,10 @@ final class ClientGateway: RequestPort {
         .init(
           name: "state", isPassed: replica.state.core.stateIsSound,
           detail: replica.state.core.stateIsSound
-            ? "" : "the state is corrupt, and is being replaced by another node's snapshot"),
+            ? ""
+            : """
+            this node's state is corrupt, and is being replaced by another node's snapshot
+            """),
         .init(
           name: "disk", isPassed: !replica.isDiskFull && !replica.isDiskHung,
           detail: replica.isDiskFull
@@ -113,7 +116,8 @@ final class ClientGateway: RequestPort {
     let isMember = membership.members[replica.state.settings.id] != nil && !replica.state.isRemoved
     return .init(
       name: "member", isPassed: isMember,
-      detail: isMember ? "" : "this node is not a member of the cluster: stop it, or add it")
+      detail: isMember
+        ? "" : "this node is not a member of the cluster: stop it, or add it with kvctl member add")
   }
 
   func holds(_ name: String) -> Bool? {

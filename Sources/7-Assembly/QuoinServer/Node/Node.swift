@@ -284,11 +284,11 @@ extension ReplicaFault {
   var sentence: String {
     switch self {
     case .diverged(let index):
-      "the nodes' states differ at index \(index.number), and no quorum agrees on one; compare "
-        + "the disks with `kvctl recover plan`"
+      "the nodes' key-value states differ at log index \(index.number), and no quorum agrees "
+        + "on one; stop the nodes and compare their data directories with `kvctl recover plan`"
     case .unknownLevel(let level, let index):
-      "the cluster has been at feature \(level) since index \(index.number), which this "
-        + "binary does not support: upgrade it; the data is untouched"
+      "the cluster has been at feature level \(level) since index \(index.number), which "
+        + "this binary does not support: upgrade kvnode; the data is untouched"
     case .oldCopy(let copy):
       """
       this data directory has lost acknowledged entries: its log ends at index \

@@ -63,7 +63,7 @@ final class NodeBackups {
   /// The node's state was wrong, and so may be the snapshot and the hashes in its backups.
   func distrust() {
     confirmed = nil
-    workers.distrust("the node's state differed from the quorum's")
+    workers.distrust("this node's key-value state differed from that of the majority")
   }
 
   /// Once a second from now on.
@@ -96,7 +96,9 @@ final class NodeBackups {
     loop.scheduleTask(in: .seconds(seconds / 2)) { written.succeed(false) }
     let done = loop.makePromise(of: Void.self)
     written.futureResult.assumeIsolated().whenSuccess { isWritten in
-      if let cause = isWritten ? self.workers.report.failure : "writing took too long" {
+      if let cause = isWritten
+        ? self.workers.report.failure : "writing the backup files took too long"
+      {
         self.log.error("the last backup to \(self.directory) failed: \(cause)")
       }
       let version = self.version

@@ -14,10 +14,10 @@ extension RecoveryNote {
       "\(path): one of the two headers of the record at byte \(offset) was corrupt; the "
         + "other was used"
     case .copyRewritten(let path, let copy):
-      "\(path): copy \(copy) was corrupt and has been rewritten"
+      "\(path): redundant copy \(copy) was corrupt and has been rewritten"
     case .incarnationRenewed(let old, let new):
-      "the hard state (term and vote) of disk \(old) was lost. The node keeps its log under the "
-        + "new disk ID \(new), and votes again once the leader has admitted it"
+      "the hard state (term and vote) of disk ID \(old) was lost. The node keeps its log "
+        + "under the new disk ID \(new), and votes again once the leader has admitted that disk"
     case .snapshotDamaged(let path, let offset, let finding):
       "\(path): corrupt at byte \(offset): \(finding)"
     case .fellBack(let position):
@@ -28,7 +28,8 @@ extension RecoveryNote {
         + "other copy until the next start: check the disk"
     case .stateLost(let position):
       "the snapshot at index \(position.index.number) is corrupt and there is no usable "
-        + "older one: repairing it from other nodes; until then the node votes and keeps the log"
+        + "older one: repairing the snapshot from other nodes; until then the node votes and "
+        + "keeps the log"
     case .logReplaced(let position):
       """
       the log ended before the snapshot at index \(position.index.number); starting from the \
@@ -37,7 +38,10 @@ extension RecoveryNote {
     case .unfinishedRemoved(let path):
       "\(path): removed a file left over from an interrupted write or deletion"
     case .reserveMissing:
-      "no space for the reserve file: writes will be rejected once the current segment is full"
+      """
+      no space for the reserve file: writes will be rejected once the current log segment is \
+      full; free up disk space
+      """
     case .unreadableSector(let path, let offset):
       "\(path): the sector at byte \(offset) cannot be read and is treated as corrupt"
     }

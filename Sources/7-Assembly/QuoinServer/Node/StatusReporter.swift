@@ -44,14 +44,29 @@ final class StatusReporter {
     let cause: String? =
       switch failure {
       case .refused(.otherEpoch(let cluster)) where cluster.epoch > epoch:
-        "it is in recovery \(cluster.epochText); to join it, run kvctl setup --join TOKEN --reset"
+        """
+        it is in recovery \(cluster.epochText); to join it, run kvctl setup --join TOKEN \
+        --reset on the rejected node
+        """
       case .refused(.otherEpoch(let cluster)) where cluster.epoch < epoch:
-        "it has the data of an earlier recovery epoch; reset or wipe that node"
+        """
+        that node has the data of an earlier recovery epoch; rejoin it by running kvctl setup \
+        --join TOKEN --reset on it
+        """
       case .refused(.otherEpoch):
-        "it was recovered separately from this node; reset one of the two nodes"
-      case .refused(.otherCluster(let cluster)): "it belongs to cluster \(cluster)"
-      case .refused(.unknownMember): "this node is not a member; stop it, or add it again"
-      case .refused(.replacedDisk): "the cluster expects a different disk for this node ID"
+        """
+        the two nodes were recovered separately; choose whose data to keep, and run kvctl setup \
+        --join TOKEN --reset on the other node
+        """
+      case .refused(.otherCluster(let cluster)):
+        "that node belongs to cluster \(cluster); check the peer addresses"
+      case .refused(.unknownMember):
+        "this node is not a member; stop it, or add it again with kvctl member add"
+      case .refused(.replacedDisk):
+        """
+        the cluster expects a different disk for this node ID; waiting for the leader to admit \
+        the new disk
+        """
       case .refused, .unsuitable, .unreachable: nil
       }
     rejections[peer] = cause.map { "\(NodeStatus.rejectedRemark) node \(peer.number): \($0)" }

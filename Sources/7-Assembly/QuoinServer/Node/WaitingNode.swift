@@ -75,7 +75,7 @@ extension WaitingNode: PeerHubDelegate {
   func peerHub(_ hub: PeerHub, takenInBy cluster: ClusterID) {
     guard !isTakenIn else { return }
     isTakenIn = true
-    log.notice("joined cluster \(cluster) with disk \(disk)")
+    log.notice("joined cluster \(cluster) with disk ID \(disk)")
     if let founder, let proposal = founder.proposal(of: cluster) {
       // With the first entries, so that the cluster does not depend on one disk to have them.
       return ended.succeed(.found(founder, proposal))

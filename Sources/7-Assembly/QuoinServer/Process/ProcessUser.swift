@@ -50,7 +50,8 @@ package enum ProcessUser {
     guard let name = configuration.user, try find(name).0 != geteuid() else { return }
     throw StartFault.unusable(
       "node.user",
-      reason: "an embedded node cannot switch users; run the process as \(name), or remove the key")
+      reason:
+        "an embedded node cannot switch users; run the process as \(name), or remove node.user")
   }
 
   private static func startGuard(

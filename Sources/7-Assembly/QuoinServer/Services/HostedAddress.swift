@@ -92,7 +92,7 @@ final class HostedAddress {
     if let old,
       hasOtherUnit || service.interface != old.interface || service.addresses != old.addresses
     {
-      host.disconnect("the address is being reconfigured")
+      host.disconnect("the service address is being reconfigured")
     }
     guard hasOtherUnit else { return }
     _ = unit?.close()
@@ -289,7 +289,7 @@ final class HostedAddress {
     if let reason = host.obstacle ?? unit?.obstacle { return reason }
     guard host.hasCarrier else { return "the link is down" }
     guard case .conflict(let user) = conflicts.state else { return refusal?.reason }
-    return "another host, \(user), uses the address"
+    return "another host, \(user), uses the address; remove it from that host"
   }
 
   /// Tells the leader, through the replica, whether this node could hold the address.

@@ -8,8 +8,10 @@ struct BenchCommand: AsyncParsableCommand {
     commandName: "bench", abstract: "Measure throughput and latency.",
     discussion: """
       By default the load is closed-loop: each connection sends its next request when it receives \
-      a response. With --rate it is open-loop, and latency is measured from each request's \
-      scheduled time. Reads are linearizable. Latencies are accurate to 0.8%.
+      a response. With --rate, requests are sent on a fixed schedule (open-loop), and latency is \
+      measured from each request's scheduled time.
+
+      Reads are linearizable. Latencies are accurate to 0.8%.
 
       Examples:
         kvctl bench put --seconds 30

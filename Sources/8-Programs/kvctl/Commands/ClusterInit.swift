@@ -13,8 +13,8 @@ struct ClusterInit: AsyncParsableCommand {
       prints a join command for each other machine. With the Debian package, use kvctl setup \
       instead.
 
-      Fails without changing anything if any node already has data, so that a cluster that lost \
-      disks cannot restart as a new, empty one. No option overrides this.
+      If any node already has data, the command fails and changes nothing. This prevents a \
+      cluster that lost disks from restarting as a new, empty one. No option overrides this check.
 
       Examples:
         kvctl cluster init --nodes 5 --secure

@@ -10,12 +10,14 @@ struct ClusterSecure: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "secure", abstract: "Enable TLS on a running cluster.",
     discussion: """
-      No node restarts and no request fails. If all nodes are on this machine, one run is enough. \
-      Otherwise the first run prints a command for each other machine. After those, run with \
-      --finish on every machine to disable plaintext.
+      Enabling TLS needs no restart and causes no downtime. If all nodes are on this machine, one \
+      run is enough.
 
-      Until then, nodes accept both TLS and plaintext, so clients can migrate one at a time. They \
-      need https:// endpoints and the CA certificate.
+      With several machines, run this on one of them. It prints a command to run on each other \
+      machine. Finally, run kvctl cluster secure --finish on every machine to disable plaintext.
+
+      Until --finish, nodes accept both TLS and plaintext, so clients can migrate one at a time. \
+      Clients need https:// endpoints and the CA certificate.
 
       Examples:
         kvctl cluster secure
@@ -85,7 +87,12 @@ struct ClusterSecure: AsyncParsableCommand {
       ])
     }
     guard let place = members.first(where: { $0.id == NodeID(node.id) })?.clientAddress else {
-      throw CommandFailure("node \(node.id) is not a member of its cluster")
+      throw CommandFailure(
+        """
+        node \(node.id) is not a member of its cluster; run this command on a current member \
+        (see kvctl member ls)
+        """
+      )
     }
     let tokens = try others.map {
       try node.folder.makeToken(for: $0.id.number, at: place, Date())

@@ -11,7 +11,8 @@ struct ClusterUp: AsyncParsableCommand {
     commandName: "up", abstract: "Start a local cluster, creating it if necessary.",
     discussion: """
       Without --detach, runs in the foreground; Ctrl-C stops the nodes that it started. A node \
-      that exits is not restarted automatically: use --node K. Node K logs to DIR/nK/kvnode.log.
+      that exits is not restarted automatically; restart it with --node and its ID. Each node \
+      logs to kvnode.log in its data directory.
 
       Examples:
         kvctl cluster up
@@ -134,7 +135,7 @@ struct ClusterUp: AsyncParsableCommand {
     let file = node.file
     try Printer.print([
       "node \(file.id) is waiting with an empty data directory at \(file.client)", "",
-      "  an existing member is resynchronized automatically; add a new one with",
+      "  an existing member is resynchronized automatically; add a new member with",
       "  kvctl member add \(file.id) --peer \(file.peer) --client \(file.client)", "",
     ])
   }

@@ -6,9 +6,9 @@ struct ClusterUpgrade: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "upgrade", abstract: "Finalize a rolling upgrade by raising the feature level.",
     discussion: """
-      Run this after every member has been restarted with the new binary. Until then, the cluster \
-      behaves like the previous version and can be rolled back. Afterwards, older binaries cannot \
-      participate.
+      Run this after every member has been restarted with the new binary. Until you run it, the \
+      cluster behaves like the previous version and can be rolled back. Afterwards, older \
+      binaries cannot join the cluster.
 
       Examples:
         kvctl cluster upgrade

@@ -42,9 +42,12 @@ struct GetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "get", abstract: "Print the value of a key.",
     discussion: """
-      Reads are linearizable by default. The simple format prints the exact bytes of the value to \
-      a pipe or file; on a terminal it escapes control characters and adds a newline. Exits with 3 \
-      if the key does not exist.
+      Reads are linearizable by default.
+
+      With the default output format, a pipe or file receives the exact bytes of the value. On a \
+      terminal, control characters are escaped and a newline is added.
+
+      Exits with 3 if the key does not exist.
 
       Examples:
         kvctl get greeting

@@ -12,8 +12,10 @@ struct ImportCommand: AsyncParsableCommand {
 
       --from-etcd copies all keys and their leases from an etcd cluster. --follow then replicates \
       changes until Ctrl-C. To cut over, stop the clients, stop the import, and restart the \
-      clients against Quoin. Keys that exist only in Quoin are kept. Quoin's revision jumps far \
-      above etcd's, which discards Quoin's existing history.
+      clients against Quoin.
+
+      Keys that exist only in Quoin are kept. The import raises Quoin's revision far above \
+      etcd's. This discards Quoin's existing MVCC history.
 
       Examples:
         kvctl import users.ndjson

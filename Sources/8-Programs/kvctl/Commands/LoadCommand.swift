@@ -8,19 +8,26 @@ struct LoadCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "load", abstract: "Bulk-load keys from a TSV, CSV or NDJSON file.",
     discussion: """
-      TSV: key, tab, value, both with key escapes (write a backslash as \\\\), as printed by kvctl \
-      ls --values. CSV: separated by commas, semicolons or tabs, with an optional header row \
-      naming the key and value columns. NDJSON: one {"key":…,"value":…} object per line, with \
-      key_b64 and value_b64 for binary data; a non-string value is stored as JSON. If a key occurs \
-      twice, the last record wins.
+      TSV: each line has a key, a tab and a value, as printed by kvctl ls --values. Both use \
+      backslash escapes; write a backslash as \\\\.
+
+      CSV: fields are separated by commas, semicolons or tabs. An optional header row names the \
+      key and value columns.
+
+      NDJSON: one {"key":…,"value":…} object per line, with key_b64 and value_b64 for binary \
+      data. A non-string value is stored as JSON.
+
+      If a key occurs twice, the last record wins.
 
       A file is validated first, and nothing is written if any line is invalid. The encoding is \
       UTF-8 unless a byte-order mark or --encoding specifies another.
 
-      The load continues across leader failures by retrying puts whose response was lost. This is \
-      safe unless another client writes the same keys, or the input repeats a key and a node \
-      stalls with the earlier put. With --state, rerunning an interrupted load resumes it. The \
-      state file is kept after completion, so a further run does nothing.
+      If the leader fails, puts whose response was lost are retried. A retry can overwrite \
+      another client's write to the same key. If the input repeats a key, a stalled node can also \
+      apply the earlier value last.
+
+      With --state, rerunning an interrupted load resumes it. The state file is kept after \
+      completion, so a further run does nothing.
 
       Examples:
         kvctl load packages.tsv --state packages.state

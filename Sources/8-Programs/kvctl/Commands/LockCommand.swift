@@ -6,14 +6,17 @@ struct LockCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "lock", abstract: "Run a command while holding a distributed lock.",
     discussion: """
-      Exits with the command's status, or with 3 if the lock was not acquired in time or was lost. \
-      The command and all its descendants are terminated before the lock is released or can \
-      expire, and when kvctl receives a stop signal: first with SIGTERM or that signal, then with \
-      SIGKILL.
+      Exits with the command's status, or with 3 if the lock was not acquired in time or was lost.
 
-      The command receives the fencing token in QUOIN_TOKEN; it increases with each holder. \
-      QUOIN_LOCK contains the lock name and the token. A write that includes it is rejected once \
-      the lock has another holder: use kvctl put --lock "$QUOIN_LOCK", or the If-Lock HTTP header.
+      Before the lock is released or can expire, kvctl sends SIGTERM to the command and all its \
+      child processes. If kvctl receives a stop signal, it forwards that signal instead. \
+      Processes still running after --kill-after get SIGKILL.
+
+      The command receives the fencing token in the environment variable QUOIN_TOKEN. The token \
+      increases with each new lock holder. QUOIN_LOCK contains the lock name and the token.
+
+      To fence a write, use kvctl put --lock "$QUOIN_LOCK", or the If-Lock HTTP header. The write \
+      is rejected if the lock has passed to another holder.
 
       Without a command, prints the value of QUOIN_LOCK and holds the lock until Ctrl-C.
 
@@ -51,8 +54,9 @@ struct ElectCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "elect", abstract: "Run a command while elected leader.",
     discussion: """
-      Campaigns in the named election, and publishes VALUE while it is the leader. Without a \
-      command, remains the leader until Ctrl-C. Otherwise works like kvctl lock.
+      Campaigns in the named election. Once elected, publishes VALUE and runs the command. \
+      Without a command, remains the leader until Ctrl-C. Exit status and signal handling are the \
+      same as for kvctl lock.
 
       Examples:
         kvctl elect scheduler "$(hostname)" -- ./scheduler

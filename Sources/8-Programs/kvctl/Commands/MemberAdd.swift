@@ -7,10 +7,13 @@ struct MemberAdd: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "add", abstract: "Add a node to the cluster.",
     discussion: """
-      First start kvnode with an empty data directory: kvctl reads the new node's disk ID from its \
-      client address. Waits until the node is a voter, or has been removed because it could not \
-      catch up. To add a machine to a cluster with TLS, use kvctl member token and kvctl setup \
-      --join.
+      First start kvnode with an empty data directory on the new node. kvctl must be able to \
+      reach it at the --client address.
+
+      The command waits until the node is a voter. A node that cannot catch up with the leader is \
+      removed again.
+
+      To add a machine to a cluster with TLS, use kvctl member token and kvctl setup --join.
 
       Examples:
         kvctl member add 4 --peer 10.0.0.4:7380 --client 10.0.0.4:7379

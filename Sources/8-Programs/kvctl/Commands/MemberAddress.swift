@@ -8,8 +8,8 @@ struct MemberAddress: AsyncParsableCommand {
     commandName: "address", abstract: "Update a member's peer and client addresses.",
     discussion: """
       The member keeps its data and its vote. Before or after this command, set listen.peer and \
-      listen.client in its node.yaml and start it. Move one member at a time. If so many addresses \
-      changed that there is no leader, use kvctl recover address.
+      listen.client in the member's node.yaml and start the member. Move one member at a time. If \
+      so many addresses changed that there is no leader, use kvctl recover address.
 
       Examples:
         kvctl member address 3 --peer 10.1.0.3:7380 --client 10.1.0.3:7379

@@ -111,9 +111,10 @@ struct MemberCommand: AsyncParsableCommand {
       try await waiting.arrive(
         NodeID(id.number), as: .stranger, KeyValueClient(configuration), output.format)
       Terminal.complain(
-        "stop node \(id) and wipe its data directory: if it has not learned of its removal, "
-          + "it could elect a second leader together with a node started from an old copy of a "
-          + "data directory")
+        "stop node \(id) and wipe its data directory (delete its contents). The node may not "
+          + "know that it was removed. If another node were started from an old copy of its "
+          + "data, the two could elect a second leader"
+      )
     }
   }
 }

@@ -35,7 +35,12 @@ struct MemberToken: AsyncParsableCommand {
       ? connection.client() : own.administrator(within: connection.timeout.duration)
     let members = try await client.members().members
     guard let place = members.first(where: { $0.id == NodeID(own.id) })?.clientAddress else {
-      throw CommandFailure("node \(own.id) is not a member of its cluster")
+      throw CommandFailure(
+        """
+        node \(own.id) is not a member of its cluster; run this command on a current member \
+        (see kvctl member ls)
+        """
+      )
     }
     let taken = try members.map(\.id.number) + own.folder.expected(at: Date())
     let number = node?.number ?? (taken.max() ?? 0) + 1

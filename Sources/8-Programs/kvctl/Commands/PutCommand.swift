@@ -31,11 +31,15 @@ struct PutCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "put", abstract: "Set the value of a key.",
     discussion: """
-      If the response is lost, the write is retried with the same idempotency key and applied only \
-      once. Below feature level 2, put instead fails and reports that the outcome is unknown. \
-      --resend enables retries at that level too. That is safe only if no other client writes the \
-      key until every contacted node is running again, because a stalled node may still submit the \
-      first attempt.
+      If the response is lost, the write is retried with the same idempotency key and applied \
+      only once.
+
+      This needs cluster feature level 2 (see kvctl cluster upgrade). At a lower level, put fails \
+      and reports that the outcome is unknown, unless you pass --resend to retry anyway.
+
+      With --resend, a stalled node may still apply the first attempt later and overwrite a newer \
+      value. Use it only if no other client writes the key until every contacted node is running \
+      again.
 
       Examples:
         kvctl put greeting hello

@@ -6,11 +6,15 @@ struct RecoverAddress: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "address", abstract: "Update member addresses offline, when there is no leader.",
     discussion: """
-      Use this when so many addresses changed that no leader can be elected. No data is changed or \
-      lost. On every machine, stop the node, run this on its data directory with the same \
-      --members, set listen.peer and listen.client in node.yaml, and start the node. The first \
-      leader commits the new addresses. If the cluster has a leader, use kvctl member address \
-      instead.
+      Use this when so many addresses changed that no leader can be elected. No data is changed \
+      or lost.
+
+      On every machine, stop the node and run this command on its data directory. Use the same \
+      --members everywhere. Then set listen.peer and listen.client in node.yaml, and start the \
+      node.
+
+      The first leader commits the new addresses. If the cluster has a leader, use kvctl member \
+      address instead.
 
       Examples:
         kvctl recover address /var/lib/quoin/n1 \\

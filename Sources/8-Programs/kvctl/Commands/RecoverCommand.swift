@@ -9,9 +9,12 @@ struct RecoverCommand: ParsableCommand {
     commandName: "recover", abstract: "Recover a cluster after permanent loss of quorum.",
     discussion: """
       Stop all surviving nodes and pass their data directories, copied to one machine if \
-      necessary. Recovery starts a new recovery epoch. A lost node that returns with its old data \
-      is rejected: delete its data and add it again. See docs/guides/RECOVERY.md for the full \
-      procedure.
+      necessary.
+
+      Recovery starts a new recovery epoch: a generation number that keeps out nodes with data \
+      from before the recovery. A lost node that returns with its old data is rejected: empty its \
+      data directory and add it again with kvctl member add. See docs/guides/RECOVERY.md for the \
+      full procedure.
       """,
     subcommands: [Plan.self, Apply.self, RecoverAddress.self])
 
@@ -99,7 +102,11 @@ struct RecoverCommand: ParsableCommand {
           "revision   new writes continue after revision \(application.state.revision.number)")
       }
       try printer.line(
-        "next       start these nodes; wipe the others and re-add them with kvctl member add")
+        """
+        next       start these nodes; wipe the others (empty their data directories) and re-add \
+        them with kvctl member add
+        """
+      )
       try printer.flush()
     }
 

@@ -10,10 +10,14 @@ struct RestoreCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "restore", abstract: "Restore to a point in time from a backup directory.",
     discussion: """
-      Rebuilds and verifies the state at the given time, to the second, and prints a summary. \
-      --file saves that state as a snapshot for kvctl snapshot restore. --prefix restores keys in \
-      a running cluster and, like kvctl revert, deletes keys created since. With neither option, \
-      nothing is changed.
+      Rebuilds and verifies the state at the given time, to the second, and prints a summary.
+
+      --file saves that state as a snapshot for kvctl snapshot restore.
+
+      --prefix restores the keys with that prefix in a running cluster. Like kvctl revert, it \
+      deletes matching keys that were created after the given time.
+
+      With neither option, nothing is changed.
 
       Examples:
         kvctl restore /var/backups/quoin

@@ -15,10 +15,13 @@ struct SetupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "setup", abstract: "Set up this machine to create, join or restore a cluster.",
     discussion: """
-      Run this as root on each machine. It writes the configuration file and starts the service. \
-      The first machine prints the commands for the others, which inherit its VIP, history and \
-      backup settings. A new cluster has TLS and authentication enabled. If the node does not \
-      start, the setup is undone. The command is safe to repeat.
+      Run this as root on each machine. It writes the configuration file and starts the service.
+
+      On the first machine, it creates the cluster and prints a join command for each other \
+      machine. Machines that join inherit the VIP, history retention and backup settings.
+
+      A new cluster has TLS and authentication enabled. If the node does not start, the setup is \
+      undone. The command is safe to repeat.
 
       Examples:
         kvctl setup --host 10.0.0.1 --vip 10.0.0.100 --backup /var/backups/quoin
@@ -65,7 +68,8 @@ struct SetupCommand: AsyncParsableCommand {
     help: ArgumentHelp("With --restore: the time to restore. Default: latest.", valueName: "time"),
     transform: PointInTime.option)
   var at: PointInTime?
-  @Option(help: ArgumentHelp("Use the CA from kvctl ca export, not a new one.", valueName: "file"))
+  @Option(
+    help: ArgumentHelp("CA file from kvctl ca export. Default: create a CA.", valueName: "file"))
   var ca: String?
   @Flag(help: "Create the cluster without TLS or authentication.")
   var plain = false

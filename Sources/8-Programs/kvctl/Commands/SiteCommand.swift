@@ -36,8 +36,9 @@ struct SiteCommand: AsyncParsableCommand {
       let nodes = try SiteCommand.nodes(voters)
       guard nodes.count >= 3 || force else {
         throw CommandFailure(
-          "fewer than three voters tolerate no failure; specify all of the site's nodes, as "
-            + "in 4,5,6, or pass --force", status: .usage)
+          "a cluster with fewer than three voters tolerates no failure; specify all of the "
+            + "site's nodes, as in 4,5,6, or pass --force",
+          status: .usage)
       }
       Interruption.watch()
       try await MembershipPlan.voters(nodes)
@@ -50,10 +51,13 @@ struct SiteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Fail over to the surviving nodes after the primary site is lost.",
       discussion: """
-        Run this as root on one survivor, while all survivors are running. The lost site must be \
-        stopped and stay stopped: it is not fenced, and would cause a split brain. The command \
-        compares the survivors' logs, shows the last write, starts a new recovery epoch, and \
-        prints the command for the other survivors.
+        Run this as root on one surviving node, while all surviving nodes are running. The lost \
+        site must be stopped and stay stopped. Quoin does not fence it, so restarting it would \
+        cause a split brain.
+
+        The command compares the survivors' Raft logs and shows the time of the last write that \
+        is kept. It then makes this node the only voter, and prints the command with which the \
+        other survivors rejoin.
 
         Examples:
           kvctl site promote 4,5,6

@@ -6,9 +6,11 @@ struct VipDoctor: AsyncParsableCommand {
     commandName: "doctor", abstract: "Check whether this host can hold the VIP.",
     discussion: """
       Run this as root. It tests the nftables fence on the loopback interface with an address \
-      reserved for documentation, and changes nothing else. The reported tier is the mechanism \
-      that fences the VIP if both kvnode and vipguard die: gate (nftables, within milliseconds) or \
-      lifetime (address expiry, within seconds).
+      reserved for documentation, and changes nothing else.
+
+      The reported tier says how the VIP is fenced if both kvnode and vipguard die. "gate" means \
+      that nftables blocks it within milliseconds. "lifetime" means that the kernel removes the \
+      expired address within seconds.
 
       Exits with 1 if this host cannot hold the VIP.
 

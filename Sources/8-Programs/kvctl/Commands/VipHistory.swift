@@ -8,8 +8,10 @@ struct VipHistory: AsyncParsableCommand {
     commandName: "history", abstract: "Show past VIP holders and failover gaps.",
     discussion: """
       The history comes from the Raft log, so it is the same on every node and uses the leaders' \
-      timestamps. It includes everything committed before the request. GAP is the time between the \
-      last report of one holder and the first report of the next.
+      timestamps. It includes everything committed before the request.
+
+      The GAP column is the time from when one node last reported holding the VIP to when the \
+      next node first did.
 
       Examples:
         kvctl vip history

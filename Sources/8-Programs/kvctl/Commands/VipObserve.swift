@@ -10,9 +10,12 @@ struct VipObserve: AsyncParsableCommand {
     commandName: "observe", abstract: "Monitor the network for VIP failovers, gaps and conflicts.",
     discussion: """
       Probes for the VIP every 10 ms with ARP or IPv6 neighbor discovery, and reports every host \
-      that claims it. Requires CAP_NET_RAW. Run it on a host that is not a member, because a \
-      holder cannot see its own replies. -o json prints one object per line, with times in \
-      nanoseconds of CLOCK_BOOTTIME.
+      that claims it. Requires CAP_NET_RAW.
+
+      Run it on a host that is not a member of the cluster: the node that holds the VIP cannot \
+      see its own replies.
+
+      -o json prints one object per line, with times in nanoseconds of CLOCK_BOOTTIME.
 
       Exits with 1 if two hosts held the VIP at the same time.
 

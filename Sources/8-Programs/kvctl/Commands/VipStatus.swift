@@ -9,8 +9,11 @@ struct VipStatus: AsyncParsableCommand {
     commandName: "status", abstract: "Show which node holds the VIP.",
     discussion: """
       Each node reports its own state. LEASE is how long the kernel keeps serving the VIP if the \
-      holder stops renewing it. TIER is the mechanism that then fences it: gate (nftables, within \
-      milliseconds) or lifetime (address expiry, within seconds).
+      holder stops renewing it.
+
+      TIER says how the VIP is fenced when that lease expires. "gate" means that nftables blocks \
+      it within milliseconds. "lifetime" means that the kernel removes the expired address within \
+      seconds.
 
       Exits with 4 if no node holds the VIP.
 

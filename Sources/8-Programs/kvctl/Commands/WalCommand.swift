@@ -37,8 +37,8 @@ struct WalCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Print a node's identity, hard state, snapshots and log entries.",
       discussion: """
-        -o json prints one object per line. Its kind is identity, ballot (the hard state: term and \
-        vote), snapshot, segment, and so on.
+        -o json prints one object per line. The "kind" field of each object is identity, ballot \
+        (the hard state: term and vote), snapshot, segment, and so on.
 
         Examples:
           kvctl wal dump /var/lib/quoin/n1

@@ -26,7 +26,7 @@ struct WaitingOptions: ParsableArguments {
     }
     try Printer.print(
       noWait
-        ? "the change has started: see kvctl member ls"
+        ? "the membership change has started: see kvctl member ls"
         : MemberArrival.sentence(node, reached: goal))
   }
 }

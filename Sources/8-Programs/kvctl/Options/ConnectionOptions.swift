@@ -12,10 +12,14 @@ struct ConnectionOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       "Comma-separated client endpoints, in order of preference.",
-      discussion: """
-        Default: $QUOIN_ENDPOINTS; then the current context; then the local cluster, if one is \
-        running (127.0.0.100:7379, 127.0.0.1:7381 to 7383); then this machine's node on port 7379.
-        """, valueName: "host:port,…"))
+      discussion:
+        """
+        Default: $QUOIN_ENDPOINTS, or else the current context (see kvctl context). Without \
+        either, kvctl uses the cluster started by kvctl cluster up, if it is running \
+        (127.0.0.100:7379, 127.0.0.1:7381 to 7383). Otherwise it uses this machine's node on \
+        port 7379.
+        """,
+      valueName: "host:port,…"))
   var endpoints: String?
 
   @Option(

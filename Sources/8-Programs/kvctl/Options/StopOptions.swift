@@ -9,8 +9,8 @@ struct StopOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       """
-      Grace period before SIGKILL. Processes that outlive the command also get this long to exit \
-      before SIGTERM.
+      Time between SIGTERM and SIGKILL. Child processes left running when the command exits \
+      also get this long before SIGTERM.
       """,
       valueName: "time"))
   var killAfter = TimeText(.seconds(5))

@@ -40,8 +40,9 @@ struct BenchReport {
       "longest time without a response: \(Figures.latency(tally.longestPause)), until "
       + "\(Figures.seconds(Double(tally.longestPauseEnd) / 1e9))"
     let machine =
-      "this machine paused for up to \(Figures.latency(tally.longestMachinePause)); longest "
-      + "wait excluding those pauses: \(Figures.latency(tally.longestOwnPause))"
+      "the machine running the benchmark paused for up to "
+      + "\(Figures.latency(tally.longestMachinePause)); longest wait excluding those pauses: "
+      + "\(Figures.latency(tally.longestOwnPause))"
     return [pause, machine] + counts
   }
 

@@ -121,7 +121,11 @@ extension RecoveryPlan {
     } else if hole == nil {
       lines.append(
         Terminal.styled(
-          "lost       nothing that was acknowledged: every quorum had one of these nodes", .green)
+          """
+          lost       nothing that was acknowledged: every possible quorum includes one of these \
+          nodes
+          """,
+          .green)
       )
     }
     return lines

@@ -71,13 +71,14 @@ struct CACommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Replace the CA.",
       discussion: """
-        A planned rotation causes no downtime. The first run makes every member trust a new CA in \
-        addition to the old one. Give clients the updated CA file, then run --finish on the same \
-        machine.
+        A planned rotation causes no downtime. First run kvctl ca rotate, which makes every \
+        member trust a new CA in addition to the old one. Give clients the updated CA file, then \
+        run --finish on the same machine.
 
-        --compromised is for a stolen disk or key. There is no overlap: it restarts this node with \
-        a new CA and prints a command for each other member. The cluster is unavailable until a \
-        majority has run it. --finish then resets root's password and all login tokens.
+        Use --compromised if a disk or the CA's key was stolen. This node restarts with a new CA \
+        and stops trusting the old one at once. kvctl prints a command to run on each other \
+        member. The cluster is unavailable until a majority of the members has run that command. \
+        --finish then resets root's password and all login tokens.
 
         Examples:
           kvctl ca rotate
@@ -94,7 +95,8 @@ struct CACommand: AsyncParsableCommand {
 
     func validate() throws {
       guard token == nil || compromised && !finish else {
-        throw ValidationError("A token needs --compromised, and cannot be combined with --finish.")
+        throw ValidationError(
+          "The token argument needs --compromised, and cannot be combined with --finish.")
       }
     }
 

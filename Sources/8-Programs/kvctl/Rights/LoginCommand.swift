@@ -9,8 +9,10 @@ struct LoginCommand: AsyncParsableCommand {
     commandName: "login", abstract: "Log in, and save the cluster and a token for later commands.",
     discussion: """
       With a URL, the endpoints and the CA are saved as a context, which later commands use. \
-      Compare the CA's fingerprint with that of kvctl ca show on a member. https:// can be \
-      omitted, unless the only argument is a host name, which is taken for a user name.
+      Compare the CA's fingerprint with that of kvctl ca show on a member.
+
+      You can usually omit https://. It is required if a host name is the only argument, because \
+      a bare name is read as a user name.
 
       The token is saved in ~/.config/quoin/login and used only for the same endpoints. It expires \
       after 12 hours, or when the user's password or permissions change. kvctl logout deletes it.

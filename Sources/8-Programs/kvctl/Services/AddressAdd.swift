@@ -6,14 +6,16 @@ struct AddressAdd: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "add", abstract: "Create a service address, or replace its whole definition.",
     discussion: """
-      Policies: spread balances addresses across eligible nodes; pool puts at most one of a \
-      service's addresses on each node; leader follows the Raft leader; follow assigns the address \
-      only where the health check passes.
+      --policy selects the node that holds the address. "spread" balances addresses across \
+      eligible nodes. "pool" puts at most one of a service's addresses on each node. "leader" \
+      keeps the address on the Raft leader. "follow" assigns it only to a node where the health \
+      check passes.
 
       Each node runs the health check against its own host: http(s)://127.0.0.1:8080/health, \
-      tcp://127.0.0.1:5432, or program:NAME for a program in its addresses.programs directory. A \
-      hook is a program in the same directory. It runs as NAME claim|release ADDRESS SERVICE after \
-      the address is added or removed.
+      tcp://127.0.0.1:5432, or program:NAME for a program in its addresses.programs directory.
+
+      A hook is a program in the addresses.programs directory. It runs as NAME claim|release \
+      ADDRESS SERVICE after the address is added or removed.
 
       A new address is probed for conflicts for four seconds before it is assigned.
 
@@ -89,7 +91,7 @@ extension AddressDefinition {
     try await storeAndWarn(in: client)
     if !lost.isEmpty {
       Terminal.complain(
-        "replaced \(lost); to change individual options, use `set` instead of `add`")
+        "replaced \(lost); to change individual options, use `kvctl address set` instead of `add`")
     }
   }
 

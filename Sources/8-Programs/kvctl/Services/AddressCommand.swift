@@ -22,9 +22,11 @@ struct AddressCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "ls", abstract: "List service addresses, their holders and standby nodes.",
       discussion: """
-        FOR is how long the holder has had the address. MAY FAIL is the number of further nodes \
-        that can fail, one at a time, before no node can hold it. Nodes that are not HEALTHY are \
-        listed below the table, with the reason. -o json prints the response of GET /v1/addresses.
+        The FOR column shows how long the current node has held the address. The MAY FAIL column \
+        shows how many more nodes can fail, one at a time, before no node can hold the address.
+
+        Nodes that are not HEALTHY are listed below the table, with the reason. -o json prints \
+        the response of GET /v1/addresses.
 
         Examples:
           kvctl address ls
@@ -71,8 +73,8 @@ struct AddressCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "move", abstract: "Move a service address to another node.",
       discussion: """
-        The address moves as soon as the target node can hold it, and stays there. Waits up to \
-        --timeout for the move.
+        The address moves as soon as the target node is eligible and healthy, and stays there. \
+        Waits up to --timeout for the move.
 
         Examples:
           kvctl address move 10.0.0.50 --to 2

@@ -10,9 +10,10 @@ struct BalancerCommand: AsyncParsableCommand {
     commandName: "balancer",
     abstract: "Balance TCP or UDP connections over backends, in the kernel.",
     discussion: """
-      A balancer is a service address whose holder forwards one port. Established connections \
-      survive a failure of the holder. Use kvctl address to move or remove a balancer. See \
-      docs/guides/LOAD-BALANCING.md.
+      A balancer is a virtual IP (service address). The node that holds it forwards one port to \
+      the backends. Established connections survive a failure of that node.
+
+      Use kvctl address to move or remove a balancer. See docs/guides/LOAD-BALANCING.md.
       """,
     subcommands: [List.self, Add.self, Set.self, Drain.self], defaultSubcommand: List.self)
 
@@ -140,7 +141,7 @@ struct BalancerCommand: AsyncParsableCommand {
 
   struct List: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "ls", abstract: "List balancers, and their backends as the holder sees them.",
+      commandName: "ls", abstract: "List balancers and the health of their backends.",
       discussion: """
         Examples:
           kvctl balancer ls

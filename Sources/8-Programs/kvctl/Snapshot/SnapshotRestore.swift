@@ -8,12 +8,15 @@ struct SnapshotRestore: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "restore", abstract: "Create a cluster's data directories from a snapshot.",
     discussion: """
-      Without --node, creates DIR/n1, DIR/n2, … for all members. Start them with kvctl cluster up, \
-      or copy them to their machines. With --node, creates DIR for one member and prints the \
-      command for the others, which must use the same snapshot file.
+      Without --node, creates DIR/n1, DIR/n2, … for all members. Start them with kvctl cluster \
+      up, or copy them to their machines.
 
-      By default, the restored cluster is the original in a later recovery epoch, so it rejects \
-      the old members. Target directories must be empty or not exist.
+      With --node, creates DIR for that member only, and prints the command for each other \
+      member. All members must be restored from the same snapshot file.
+
+      By default, the restored cluster keeps the original cluster ID but gets a higher recovery \
+      epoch (generation number). It therefore rejects nodes that still have the old data. Target \
+      directories must be empty or not exist.
 
       Examples:
         kvctl snapshot restore backup.snap --data restored \\

@@ -11,9 +11,9 @@ struct SnapshotSave: AsyncParsableCommand {
       node if the leader fails. Without FILE, the snapshot is only kept in snapshots/ in each \
       node's data directory.
 
-      The download is named FILE.partial until it passes the checks of snapshot verify, which need \
-      as much memory as a node. Output to a pipe or device is first verified in a temporary file \
-      in $TMPDIR.
+      The download is named FILE.partial until it has been verified, as by kvctl snapshot verify. \
+      Verification needs as much memory as a running node. Output to a pipe or device is first \
+      verified in a temporary file in $TMPDIR.
 
       Examples:
         kvctl snapshot save backup.snap

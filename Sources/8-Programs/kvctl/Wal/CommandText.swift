@@ -9,8 +9,10 @@ enum CommandText {
     case .put(let put): return "put \(short(put.key)), value of \(put.value.count) bytes"
     case .delete(let delete): return "delete \(text(delete.range))"
     case .transaction(let transaction):
-      return "transaction of \(transaction.compare.count) comparisons, "
-        + "\(transaction.success.count) and \(transaction.failure.count) steps"
+      return
+        "transaction of \(transaction.compare.count) comparisons, "
+        + "\(transaction.success.count) success and \(transaction.failure.count) failure "
+        + "operations"
     case .raiseRevision(let revision): return "raise the revision to \(revision.number)"
     case .compact(let revision): return "compact before \(revision.number)"
     case .session: return "session"
