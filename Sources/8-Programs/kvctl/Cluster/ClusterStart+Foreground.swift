@@ -29,7 +29,11 @@ extension ClusterStart {
       }
     }
     guard Interruption.isRequested else {
-      throw CommandFailure("all nodes that this command started have exited")
+      throw CommandFailure(
+        """
+        all nodes that this command started have exited; see kvnode.log in each node's data \
+        directory
+        """)
     }
     // By their directories: one that was started again meanwhile is meant too.
     let (ended, _) = try await ClusterShutdown(of: children.map(\.node.data)).finish()

@@ -21,7 +21,10 @@ struct LayoutOptions: ParsableArguments {
   var host: String?
   @Option(
     help: ArgumentHelp(
-      "Virtual IP (VIP) in loopback mode, or none. Default: 127.0.0.100:7379.",
+      """
+      Loopback address and port that the leader serves as a virtual IP (VIP), or none. \
+      Default: 127.0.0.100:7379.
+      """,
       valueName: "host:port"))
   var vip: String?
 

@@ -26,7 +26,7 @@ struct BenchCommand: AsyncParsableCommand {
   var connections = 64
   @Option(help: "Number of distinct keys.")
   var keys = 100_000
-  @Option(help: "Key prefix (accepts escapes).")
+  @Option(help: "Key prefix (accepts escapes such as \\xHH).")
   var prefix = KeyText(bytes: Array("bench/".utf8)[...])
   @Option(help: "Value size in bytes.")
   var valueSize = 256

@@ -21,7 +21,11 @@ struct ClusterCommand: AsyncParsableCommand {
           kvctl cluster secret ./quoin-secret
         """)
 
-    @Argument(help: ArgumentHelp("The directory for cluster.secret.", valueName: "dir"))
+    @Argument(
+      help: ArgumentHelp(
+        """
+        Directory to write the secret to. Give it to each node as the setting cluster.secret.
+        """, valueName: "dir"))
     var directory: String
 
     func run() throws {
@@ -48,7 +52,9 @@ struct ClusterCommand: AsyncParsableCommand {
     func run() async throws {
       let directory = try Paths.absolute(place.data)
       let places = try LocalCluster.dataDirectories(directory)
-      if places.isEmpty { Terminal.complain("there is no cluster in \(directory)") }
+      if places.isEmpty {
+        Terminal.complain("there is no cluster in \(directory); specify its directory with --data")
+      }
       let (ended, killed) = try await ClusterShutdown(of: places).finish()
       var printer = Printer()
       try printer.line(ended == 0 ? "nothing was running" : "stopped \(ended) nodes")

@@ -17,7 +17,7 @@ struct DelCommand: AsyncParsableCommand {
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
   var key: KeyText?
-  @Option(help: "Delete all keys with this prefix (accepts escapes).")
+  @Option(help: "Delete all keys with this prefix (accepts escapes such as \\xHH).")
   var prefix: KeyText?
   @OptionGroup var bounds: RangeOptions
   @Flag(help: "Allow a range that covers all keys.")

@@ -14,7 +14,7 @@ struct ExportCommand: AsyncParsableCommand {
         kvctl export --skip-leased --at '1 hour ago' > before.ndjson
       """)
 
-  @Argument(help: "Export only keys with this prefix (accepts escapes).")
+  @Argument(help: "Export only keys with this prefix (accepts escapes such as \\xHH).")
   var prefix: KeyText?
   @Flag(help: "Omit keys attached to a lease: locks, sessions and keys with a TTL.")
   var skipLeased = false

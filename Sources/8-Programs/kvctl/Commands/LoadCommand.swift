@@ -54,7 +54,7 @@ struct LoadCommand: AsyncParsableCommand {
   var inFlight = 64
   @Option(
     help: ArgumentHelp(
-      "Comma-separated client endpoints. Default: as for kvctl get.", valueName: "host:port,…"))
+      "Comma-separated client endpoints. Default: see kvctl get --help.", valueName: "host:port,…"))
   var endpoints: String?
   @OptionGroup var access: AccessOptions
   @Option(help: ArgumentHelp("Timeout for each record, including retries.", valueName: "time"))

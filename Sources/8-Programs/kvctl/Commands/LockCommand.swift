@@ -25,7 +25,7 @@ struct LockCommand: AsyncParsableCommand {
         kvctl lock builds --slots 4 -- make
       """)
 
-  @Argument(help: "Lock name (accepts escapes).")
+  @Argument(help: "Lock name (accepts escapes such as \\xHH).")
   var name: KeyText
   @OptionGroup var holding: HoldingOptions
   @Option(help: "Number of concurrent holders (a semaphore). All clients must use the same number.")
@@ -62,7 +62,7 @@ struct ElectCommand: AsyncParsableCommand {
         kvctl elect scheduler "$(hostname)" -- ./scheduler
       """)
 
-  @Argument(help: "Election name (accepts escapes).")
+  @Argument(help: "Election name (accepts escapes such as \\xHH).")
   var name: KeyText
   @Argument(help: "Value to publish as leader, such as this host's address.")
   var value: String
@@ -91,7 +91,7 @@ struct HoldingOptions: ParsableArguments {
 
   static func check(_ name: KeyText) throws {
     guard name.bytes.isEmpty else { return }
-    throw ValidationError("The name is empty; check for an unset shell variable.")
+    throw ValidationError("The lock or election name is empty; check for an unset shell variable.")
   }
 
   func validate() throws {

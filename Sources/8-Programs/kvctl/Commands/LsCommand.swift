@@ -19,7 +19,7 @@ struct LsCommand: AsyncParsableCommand {
       """,
     aliases: ["list"])
 
-  @Argument(help: "List only keys with this prefix (accepts escapes).")
+  @Argument(help: "List only keys with this prefix (accepts escapes such as \\xHH).")
   var prefix: KeyText?
   @OptionGroup var bounds: RangeOptions
   @Option(help: "Maximum number of keys.")

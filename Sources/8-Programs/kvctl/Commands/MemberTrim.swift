@@ -14,8 +14,11 @@ struct MemberTrim: AsyncParsableCommand {
         kvctl member trim 3 --secret /etc/quoin-secret --endpoints quoin-0:7379
       """)
 
-  @Argument(help: "The highest ID to keep.") var last: NodeText
-  @Option(help: ArgumentHelp("Authenticate as root with this cluster.secret.", valueName: "dir"))
+  @Argument(help: "The highest node ID to keep.") var last: NodeText
+  @Option(
+    help: ArgumentHelp(
+      "Authenticate as root with the secret in this directory (see kvctl cluster secret).",
+      valueName: "dir"))
   var secret: String?
   @OptionGroup var connection: ConnectionOptions
 

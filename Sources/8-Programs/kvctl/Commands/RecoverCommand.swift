@@ -20,7 +20,9 @@ struct RecoverCommand: ParsableCommand {
 
   /// The directories that are left.
   struct Subject: ParsableArguments {
-    @Argument(help: ArgumentHelp("Data directories of stopped nodes (DIR/nK).", valueName: "dir"))
+    @Argument(
+      help: ArgumentHelp(
+        "Data directories of stopped nodes, such as /var/lib/quoin/n1.", valueName: "dir"))
     var directories: [String]
 
     func validate() throws {
@@ -55,7 +57,7 @@ struct RecoverCommand: ParsableCommand {
 
   struct Apply: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Rewrite the data directories for a new recovery epoch.",
+      abstract: "Rewrite the surviving nodes' data directories so that they form a quorum.",
       discussion: """
         Nothing is deleted: the previous contents of each directory are moved to its \
         before-epoch-N subdirectory. The command is safe to interrupt and rerun. Afterwards, start \

@@ -16,7 +16,7 @@ struct RevertCommand: AsyncParsableCommand {
         kvctl revert config/ --revision 4200
       """)
 
-  @Argument(help: "Prefix of the keys to revert (accepts escapes).")
+  @Argument(help: "Prefix of the keys to revert (accepts escapes such as \\xHH).")
   var prefix: KeyText
   @Option(
     help: ArgumentHelp(

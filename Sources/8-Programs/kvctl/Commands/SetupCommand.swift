@@ -41,7 +41,11 @@ struct SetupCommand: AsyncParsableCommand {
   var join: String?
   @Flag(help: "With --join: stay a learner (non-voting replica).")
   var learner = false
-  @Flag(help: "With --join: move aside data of a removed member, other cluster or recovery epoch.")
+  @Flag(
+    help: """
+      With --join: move this machine's old data aside if it belongs to a removed member or \
+      another cluster, or dates from before the cluster was last recovered.
+      """)
   var reset = false
   @Option(
     help: ArgumentHelp(
@@ -55,7 +59,11 @@ struct SetupCommand: AsyncParsableCommand {
       valueName: "list"))
   var networks: String?
   @Option(
-    help: ArgumentHelp("Let the cluster run this systemd unit. Repeatable.", valueName: "name"))
+    help: ArgumentHelp(
+      """
+      Let the cluster start and stop this systemd unit for a service address (see kvctl \
+      address add --unit). Repeatable.
+      """, valueName: "name"))
   var unit: [String] = []
   @Flag(help: "Enable IP forwarding, which balancers need.") var balancer = false
   @Option(help: ArgumentHelp("Make continuous backups in this directory.", valueName: "dir"))
@@ -97,7 +105,10 @@ struct SetupCommand: AsyncParsableCommand {
       (!learner && !reset || join != nil, "--learner and --reset need --join."),
       (
         !witness || join != nil && !learner && !balancer && unit.isEmpty && vip ?? networks == nil,
-        "--witness needs --join, and cannot be combined with options for addresses or units."
+        """
+        --witness needs --join, and cannot be combined with --learner, --vip, --networks, \
+        --balancer or --unit.
+        """
       ),
       (
         unit.allSatisfy { ManagedUnit.fullName($0) != nil },

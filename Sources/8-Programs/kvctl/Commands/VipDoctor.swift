@@ -30,7 +30,11 @@ struct VipDoctor: AsyncParsableCommand {
     let report = HostReport(for: address, on: interface)
     try Printer.print(as: output.format, json: report.json, report.lines)
     guard report.tier != .none else {
-      throw CommandFailure("this host cannot hold the VIP \(address) on interface \(interface)")
+      throw CommandFailure(
+        """
+        this host cannot hold the VIP \(address) on interface \(interface); see the report \
+        above for the cause
+        """)
     }
   }
 }

@@ -57,7 +57,10 @@ struct VipObserve: AsyncParsableCommand {
     try printer.flush()
     guard observer.record.overlaps == 0 else {
       throw CommandFailure(
-        "two hosts held the VIP at the same time (\(observer.record.overlaps) times)")
+        """
+        two hosts held the VIP at the same time (\(observer.record.overlaps) times); compare \
+        the MAC addresses above with those in kvctl vip status --wide
+        """)
     }
   }
 
@@ -67,7 +70,9 @@ struct VipObserve: AsyncParsableCommand {
   ) async throws -> IPAddress {
     if let text {
       guard let address = IPAddress(text) else {
-        throw CommandFailure("'\(text)' is not an IP address", status: .usage)
+        throw CommandFailure(
+          "'\(text)' is not an IP address; specify one without a port, such as 10.0.0.100",
+          status: .usage)
       }
       return address
     }

@@ -29,7 +29,12 @@ struct VipStatus: AsyncParsableCommand {
     let view = try await AddressView.gather(connection)
     try Printer.print(as: output.format, json: view.document, view.lines(isWide: width.isWide))
     guard !view.holders.isEmpty else {
-      throw CommandFailure("no node holds the VIP", status: .unavailable)
+      throw CommandFailure(
+        """
+        no node holds the VIP, according to the nodes that responded; it needs a configured \
+        VIP and a leader that can hold it: check kvctl status, and run kvctl vip doctor \
+        --interface NAME on the leader
+        """, status: .unavailable)
     }
   }
 }
@@ -52,7 +57,11 @@ struct VipAnnounce: AsyncParsableCommand {
   func run() async throws {
     let view = try await AddressView.gather(connection)
     guard let holder = view.holders.first, let endpoint = holder.endpoint else {
-      throw CommandFailure("no node holds the VIP", status: .unavailable)
+      throw CommandFailure(
+        """
+        no node holds the VIP, so nothing was announced; run kvctl vip status to see the state \
+        of each node
+        """, status: .unavailable)
     }
     let client = Dialing.client(endpoint, within: connection.timeout.duration)
     defer { client.close() }

@@ -10,7 +10,9 @@ struct WalCommand: ParsableCommand {
 
   /// What is common to both.
   struct Subject: ParsableArguments {
-    @Argument(help: ArgumentHelp("Data directory of one node (DIR/nK).", valueName: "dir"))
+    @Argument(
+      help: ArgumentHelp("Data directory of one node, such as /var/lib/quoin/n1.", valueName: "dir")
+    )
     var directory: String
 
     /// Hands every finding to `visit`; warns when a node runs on the directory.

@@ -23,7 +23,7 @@ struct WatchCommand: AsyncParsableCommand {
         kvctl watch --prefix config/ -- systemctl reload shop
       """)
 
-  @Argument(help: "Key or prefix to watch (accepts escapes).")
+  @Argument(help: "Key or prefix to watch (accepts escapes such as \\xHH).")
   var key: KeyText
   @Flag(help: "Watch all keys with this prefix.")
   var prefix = false

@@ -3,7 +3,8 @@ internal import ClusterAdmin
 
 struct ContextCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "context", abstract: "List and switch the clusters that kvctl login has saved.",
+    commandName: "context",
+    abstract: "List and switch contexts: the clusters that kvctl login has saved.",
     subcommands: [List.self, Use.self, Unset.self, Remove.self], defaultSubcommand: List.self)
 
   struct List: ParsableCommand {
@@ -26,7 +27,7 @@ struct ContextCommand: ParsableCommand {
 
   struct Use: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Make a context the current one.",
+      abstract: "Select the context (saved cluster) that later commands connect to.",
       discussion: """
         Examples:
           kvctl context use production
@@ -39,7 +40,7 @@ struct ContextCommand: ParsableCommand {
 
   struct Unset: ParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Use this machine's cluster again, instead of a context.",
+      abstract: "Unset the current context; kvctl then connects to the cluster on this machine.",
       discussion: """
         Examples:
           kvctl context unset

@@ -27,7 +27,10 @@ struct LoginCommand: AsyncParsableCommand {
     help: ArgumentHelp("Cluster URL, user name (default: root), or both.", valueName: "url-or-user")
   )
   var words: [String] = []
-  @Option(help: ArgumentHelp("Expected SHA-256 of the CA, instead of a prompt.", valueName: "hex"))
+  @Option(
+    help: ArgumentHelp(
+      "Trust the CA without a prompt if it has this SHA-256 fingerprint (see kvctl ca show).",
+      valueName: "hex"))
   var fingerprint: String?
   @OptionGroup var connection: ConnectionOptions
 

@@ -77,7 +77,12 @@ extension Terminal {
         write("\n", to: .error)
       }
     }
-    guard let line = readLine() else { throw CommandFailure("a password is required") }
+    guard let line = readLine() else {
+      throw CommandFailure(
+        """
+        a password is required, but standard input ended; type it on a terminal, or pipe it in
+        """)
+    }
     return line
   }
 }

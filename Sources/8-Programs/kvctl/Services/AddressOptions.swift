@@ -11,7 +11,10 @@ struct AddressOptions: ParsableArguments {
   var nodes: String?
   @Option(help: "Network interface. Default: the one in the address's subnet.")
   var interface: String?
-  @Option(help: ArgumentHelp("Health check for the service.", valueName: "url"))
+  @Option(
+    help: ArgumentHelp(
+      "Health check for the service: an http://, https:// or tcp:// URL, or program:NAME.",
+      valueName: "url"))
   var check: String?
   @Option(help: ArgumentHelp("Health check interval. Default: 1s.", valueName: "time"))
   var interval: String?
@@ -20,7 +23,11 @@ struct AddressOptions: ParsableArguments {
   @Option(help: "Consecutive successes to become healthy. Default: 2.") var rise: UInt64?
   @Option(help: "Consecutive failures to become unhealthy. Default: 3.") var fall: UInt64?
   @Option(
-    help: ArgumentHelp("Program to run after the address is added or removed.", valueName: "name"))
+    help: ArgumentHelp(
+      """
+      Program in the addresses.programs directory to run after a node gains or releases the \
+      address.
+      """, valueName: "name"))
   var hook: String?
   @Option(
     help: ArgumentHelp(
@@ -28,18 +35,28 @@ struct AddressOptions: ParsableArguments {
   var failback: String?
   @Option(
     help: ArgumentHelp(
-      "Anti-affinity: never share a node with an address of this service.", valueName: "name"))
+      "Anti-affinity: never share a node with an address of the named service.", valueName: "name"))
   var apart: String?
   @Option(
     help: ArgumentHelp(
-      "Whether a failed claim hook moves the address. Default for new addresses: move.",
+      """
+      What to do if the hook fails when a node claims the address: move the address to \
+      another node, or ignore the failure. Default for new addresses: move.
+      """,
       valueName: "move|ignore"))
   var hookFailure: String?
   @Option(help: ArgumentHelp("Hook timeout. Default: 10s.", valueName: "time"))
   var hookTimeout: String?
-  @Option(help: ArgumentHelp("Interval for the hook's verify action.", valueName: "time"))
+  @Option(
+    help: ArgumentHelp(
+      """
+      How often the node that holds the address runs the hook as NAME verify ADDRESS SERVICE. A \
+      failure counts as a failed claim (see --hook-failure).
+      """, valueName: "time"))
   var verifyInterval: String?
-  @Option(help: ArgumentHelp("systemd unit to run on the holder.", valueName: "name"))
+  @Option(
+    help: ArgumentHelp("systemd unit to run on the node that holds the address.", valueName: "name")
+  )
   var unit: String?
   @Option(
     help: ArgumentHelp("Time until a stopping unit is killed. Default: 3s.", valueName: "time"))

@@ -19,9 +19,16 @@ struct BalancerCommand: AsyncParsableCommand {
 
   /// Where the backends come from, and how they are checked.
   struct Backends: ParsableArguments {
-    @Option(help: ArgumentHelp("Servers, each IP:PORT or IP:PORT=WEIGHT.", valueName: "list"))
+    @Option(
+      help: ArgumentHelp(
+        "Comma-separated backends, each IP:PORT or IP:PORT=WEIGHT (0 to 32).", valueName: "list"))
     var backends: String?
-    @Option(help: ArgumentHelp("Key prefix under which backends register.", valueName: "prefix"))
+    @Option(
+      help: ArgumentHelp(
+        """
+        Key prefix under which backends register, each by writing its IP:PORT to a key with a \
+        lease.
+        """, valueName: "prefix"))
     var backendPrefix: String?
     @Option(
       help: ArgumentHelp(

@@ -41,7 +41,7 @@ struct NodeCommand: AsyncParsableCommand {
 
   struct Undrain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Let a drained node lead and hold addresses again.",
+      abstract: "Let a drained node become leader and hold service addresses again.",
       discussion: """
         Examples:
           kvctl node undrain 2

@@ -38,15 +38,25 @@ struct SnapshotRestore: ParsableCommand {
   var node: NodeText?
   @Option(
     help: ArgumentHelp(
-      "With --node: the ID printed by the first restore. Valid for one day.", valueName: "id"))
+      """
+      With --node: the ID that this command printed when it restored the first member. Valid \
+      for one day.
+      """, valueName: "id"))
   var restoreId: String?
-  @Option(help: "Recovery epoch of the restored cluster. Default: the snapshot's plus one.")
+  @Option(
+    help: """
+      Recovery epoch of the restored cluster: a number that rises with each recovery or restore, \
+      to keep out nodes with older data. Default: the snapshot's plus one.
+      """)
   var epoch: UInt64?
   @Flag(help: "Create a separate cluster that can run alongside the original.")
   var newCluster = false
   @Option(
     help: ArgumentHelp(
-      "Without --node: virtual IP (VIP) in loopback mode, or none. Default: none.",
+      """
+      Without --node: loopback address and port that the leader serves as a virtual IP \
+      (VIP), or none. Default: none.
+      """,
       valueName: "host:port"))
   var vip: String?
 

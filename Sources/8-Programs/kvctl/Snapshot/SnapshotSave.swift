@@ -24,7 +24,7 @@ struct SnapshotSave: AsyncParsableCommand {
   var file: String?
   @Option(
     help: ArgumentHelp(
-      "Comma-separated client endpoints. Default: as for kvctl get.", valueName: "host:port,…"))
+      "Comma-separated client endpoints. Default: see kvctl get --help.", valueName: "host:port,…"))
   var endpoints: String?
   @OptionGroup var access: AccessOptions
   @Option(
