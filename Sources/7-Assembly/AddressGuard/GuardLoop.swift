@@ -109,7 +109,11 @@ final class GuardLoop {
   private func admit() throws {
     guard let (socket, who) = listener.accept() else { return }
     guard who.user == 0 || who.user == user else {
-      say("rejected a connection from process \(who.process) of user \(who.user)")
+      say(
+        """
+        rejected a connection from process \(who.process) of user \(who.user): only root and \
+        the user in --uid may connect
+        """)
       _ = socket.send(
         GuardReply.unusable(
           "user \(who.user) is not allowed to use this vipguard; see its --uid option"
@@ -141,7 +145,14 @@ final class GuardLoop {
         do {
           request = try GuardRequest(packet: packet)
         } catch {
-          return try answer([.unusable("invalid message from kvnode: \(error)")], client)
+          return try answer(
+            [
+              .unusable(
+                """
+                invalid message from kvnode: \(error); check that vipguard and kvnode are the same \
+                version
+                """)
+            ], client)
         }
         if let reason = obstacle(to: request, of: client) {
           return try answer([.unusable(reason)], client)
@@ -224,7 +235,7 @@ final class GuardLoop {
     case .announced, .detected: break
     case .carrier(let isThere): say(name + (isThere ? "the link is up" : "the link is down"))
     case .conflict(let address, let stranger):
-      sayOnce("address conflict: \(stranger) claims \(address)")
+      sayOnce("address conflict: \(stranger) claims \(address); remove the address from that host")
     }
   }
 

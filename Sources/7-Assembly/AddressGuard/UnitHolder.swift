@@ -116,7 +116,7 @@ package final class UnitHolder {
       usleep(5000)
     }
     guard stopping.exitStatus() == .exited(0) else {
-      throw SystemFault(sentence: "systemctl stop \(unit) failed")
+      throw SystemFault(sentence: "systemctl stop \(unit) failed; see journalctl -u \(unit)")
     }
   }
 

@@ -34,7 +34,10 @@ package enum LoginFile {
 
   /// - Parameter token: nil: none any more.
   package static func keep(_ token: String?, for endpoints: [Endpoint]) throws(CommandFailure) {
-    guard let path else { throw CommandFailure("HOME is not set: cannot save the login token") }
+    guard let path else {
+      throw CommandFailure(
+        "HOME is not set: cannot save the login token; set HOME and repeat the command")
+    }
     let name = name(endpoints)
     // Logging out removes a token whether or not it was obtained over TLS.
     let secured = endpoints.compactMap { Endpoint("https://\($0)") }

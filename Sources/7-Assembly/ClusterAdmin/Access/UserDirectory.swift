@@ -14,7 +14,10 @@ enum UserDirectory {
   /// Creates the directory, and these below each other in it.
   @discardableResult
   static func make(_ names: String...) throws(CommandFailure) -> String {
-    guard var path else { throw CommandFailure("HOME is not set: cannot save the login") }
+    guard var path else {
+      throw CommandFailure(
+        "HOME is not set: cannot save the login; set HOME and repeat the command")
+    }
     _ = mkdir(String(path.dropLast("/quoin".count)), 0o700)
     _ = mkdir(path, 0o700)
     for name in names {

@@ -58,6 +58,10 @@ package struct Admission {
     return own.number == cluster.number
       ? "node \(wanted.number) has data from \(own.epochText), but this cluster is in "
         + "\(cluster.epochText); stop the node, empty its data directory and restart it"
-      : "node \(wanted.number) has data from another cluster (\(own)); nothing was changed"
+      : """
+      node \(wanted.number) has data from another cluster (\(own)); check the --client \
+      address, or stop that node, empty its data directory and restart it; nothing was \
+      changed
+      """
   }
 }

@@ -98,7 +98,7 @@ package struct MachineSetup {
     guard hidden == nil, !path.contains(where: { $0.isWhitespace || "%\"'\\".contains($0) }) else {
       let problem =
         hidden.map { "the systemd service cannot access \($0)" }
-        ?? "the path contains special characters"
+        ?? "the path contains special characters (whitespace, %, a quotation mark or a backslash)"
       throw CommandFailure(
         "\(flag) \(path) cannot be used, because \(problem); nothing was changed", status: .usage)
     }

@@ -100,7 +100,11 @@ extension RecoveryPlan {
     }
     let history = History(from: start?.file.descriptor.position, copies[best], copies)
     guard let kept = history.entries.last?.position ?? start?.file.descriptor.position else {
-      throw CommandFailure("\(copies[best].directory): no log entry is readable")
+      throw CommandFailure(
+        """
+        \(copies[best].directory): no log entry is readable, and there is no usable snapshot; \
+        omit this directory, or restore a backup with kvctl snapshot restore
+        """)
     }
     self.copies = copies
     cluster = copies[best].contents.identity.cluster
@@ -118,7 +122,11 @@ extension RecoveryPlan {
     self.proven = proven
     configurations = Self.configurations(start?.file.descriptor.membership, entries, proven)
     guard !configurations.isEmpty else {
-      throw CommandFailure("\(copies[best].directory): the log contains no cluster membership")
+      throw CommandFailure(
+        """
+        \(copies[best].directory): the log contains no cluster membership, so the members are \
+        unknown; omit this directory, or restore a backup with kvctl snapshot restore
+        """)
     }
   }
 
@@ -145,9 +153,11 @@ extension RecoveryPlan {
     guard ours.epoch == theirs.epoch else {
       let old = ours.epoch < theirs.epoch ? copy : other
       throw CommandFailure(
-        "\(old.directory) is from an earlier recovery epoch of the cluster; omit it. Once "
-          + "the cluster is running, empty that directory and add its node again with kvctl "
-          + "member add"
+        """
+        \(old.directory) is from an earlier recovery epoch (it holds data from before the \
+        cluster was last recovered or restored); omit it. Once the cluster is running, empty \
+        that directory and add its node again with kvctl member add
+        """
       )
     }
     guard ours == theirs else {

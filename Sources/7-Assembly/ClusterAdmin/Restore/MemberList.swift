@@ -36,7 +36,10 @@ package struct MemberList: Equatable {
       Set(addresses).count == addresses.count
     else {
       throw CommandFailure(
-        "--members contains a duplicate ID or address", status: .usage)
+        """
+        --members contains a duplicate ID or address; each ID, peer address and client \
+        address may appear only once
+        """, status: .usage)
     }
     self.members = members.sorted { $0.id < $1.id }
   }

@@ -97,7 +97,12 @@ package struct AddressDefinition: Equatable {
     try await cluster.defineServiceAddress(members: members)
     let known = try await cluster.members().members.map { "\($0.id.number)" }
     let named = self["nodes"]?.split(separator: ",").map(String.init) ?? []
-    let strangers = named.filter { !known.contains($0) }.map { "node \($0) is not a member" }
+    let strangers = named.filter { !known.contains($0) }.map {
+      """
+      node \($0) is not a member of the cluster, so it cannot hold the address; see kvctl \
+      member ls
+      """
+    }
     // Every node reports several times a second.
     try await Task.sleep(for: .milliseconds(400))
     let list = try await cluster.serviceAddresses()

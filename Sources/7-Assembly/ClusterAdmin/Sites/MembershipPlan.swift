@@ -53,10 +53,14 @@ package enum MembershipPlan {
     case .voters(let wanted):
       for id in wanted {
         guard let node = members.first(where: { $0.id == id }) else {
-          throw failure("node \(id.number) is not a member")
+          throw failure("node \(id.number) is not a member of the cluster (see kvctl member ls)")
         }
         guard node.canStore else {
-          throw failure("node \(id.number) is unreachable, or its disk has failed")
+          throw failure(
+            """
+            node \(id.number) is unreachable, or its disk is full or does not respond, so it \
+            cannot be a voter (see kvctl status)
+            """)
         }
       }
     case .trim(let last):

@@ -74,7 +74,11 @@ package struct SitePromotion {
       }
     }
     guard survivors.contains(own) else {
-      throw failure("this machine is node \(own.number), which is not in the list of survivors")
+      throw failure(
+        """
+        this machine is node \(own.number), which is not in the list of survivors; add it to \
+        the list, or run this command on a survivor
+        """)
     }
     guard membership.voters.count(where: survivors.contains) <= membership.voters.count / 2 else {
       throw failure(
@@ -84,7 +88,8 @@ package struct SitePromotion {
     }
     return try survivors.filter { $0 != own }.map { id throws(CommandFailure) in
       guard let member = membership.members[id] else {
-        throw failure("node \(id.number) is not a member")
+        throw failure(
+          "node \(id.number) is not a member of the cluster; remove it from the list of survivors")
       }
       guard let response = responses[id], response.cluster == plan.cluster,
         let last = response.lastEntry

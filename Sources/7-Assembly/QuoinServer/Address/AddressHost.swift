@@ -152,7 +152,10 @@ final class AddressHost {
     let timer = loop.schedule(after: left) { [weak self] in
       if left > .zero {
         self?.log.warning(
-          "vipguard did not confirm the release of the address before its lease expired")
+          """
+          vipguard did not confirm the release of the address before its lease expired; \
+          check whether vipguard is stopped or hung
+          """)
       }
       self?.endRelease()
     }

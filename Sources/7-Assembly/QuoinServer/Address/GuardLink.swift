@@ -114,7 +114,9 @@ final class GuardLink {
     address.sun_family = sa_family_t(AF_UNIX)
     let name = Array(path.utf8)
     guard name.count < MemoryLayout.size(ofValue: address.sun_path) else {
-      throw Fault(description: "socket path \(path) is too long")
+      throw Fault(
+        description:
+          "socket path \(path) is too long; set vip.guard to a path shorter than 108 bytes")
     }
     withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name) }
     let kind = SOCK_SEQPACKET.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue
@@ -136,7 +138,11 @@ final class GuardLink {
     switch code {
     case ENOENT, ECONNREFUSED: "no vipguard listens at \(path) (vip.guard): start vipguard"
     case EACCES: "permission denied on \(path) (vip.guard); start vipguard with --uid \(getuid())"
-    case EAGAIN: "vipguard at \(path) is not accepting connections"
+    case EAGAIN:
+      """
+      vipguard at \(path) is not accepting connections; check whether the process is stopped \
+      or hung
+      """
     case _: "\(path) (vip.guard): \(String(cString: strerror(code)))"
     }
   }

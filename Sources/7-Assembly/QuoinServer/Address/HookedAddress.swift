@@ -143,7 +143,11 @@ final class HookedAddress: NodeAddress {
     } else if pendingClaims > 0 {
       failClaim("\(program) did not finish before the lease expired")
     } else {
-      log.error("the VIP lease of term \(term.number) has expired")
+      log.error(
+        """
+        the VIP lease of term \(term.number) has expired: this node could not renew it with a \
+        quorum in time, and gives up the VIP
+        """)
       _ = release()
       offer(.address(.lost(term, .expired)))
     }
@@ -168,9 +172,19 @@ final class HookedAddress: NodeAddress {
     let done = loop.makePromise(of: Void.self)
     do throws(SpawnError) {
       try Hook([program] + words, until: deadline, on: loop) { [log, program] outcome in
-        if outcome == .failed { log.error("\(program) release failed") }
+        if outcome == .failed {
+          log.error(
+            """
+            \(program) release failed: this host may still have the VIP; check with ip address \
+            show
+            """)
+        }
         if outcome == .timedOut {
-          log.error("\(program) release did not finish before the lease expired and was killed")
+          log.error(
+            """
+            \(program) release did not finish before the lease expired and was killed: this \
+            host may still have the VIP; check with ip address show
+            """)
         }
         done.succeed()
       }

@@ -92,11 +92,13 @@ final class AuditLog: AuditSink, Sendable {
   private func write(_ line: [UInt8]) {
     let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC, 0o600)
     guard file >= 0 else {
-      return log.error("cannot open \(path): \(String(cString: strerror(errno)))")
+      return log.error(
+        "cannot open \(path): \(String(cString: strerror(errno))); an audit event was not logged")
     }
     defer { close(file) }
     if Glibc.write(file, line, line.count) != line.count {
-      log.error("cannot write \(path): \(String(cString: strerror(errno)))")
+      log.error(
+        "cannot write \(path): \(String(cString: strerror(errno))); an audit event was not logged")
     }
     if lseek(file, 0, SEEK_END) >= Self.bytesOfFile { rotate() }
   }

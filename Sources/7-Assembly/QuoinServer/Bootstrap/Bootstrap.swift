@@ -89,7 +89,10 @@ struct Bootstrap: Sendable {
           "cluster \(cluster) exists; its leader will admit this empty volume once a quorum is up"
       case .mismatch:
         reason =
-          "cannot bootstrap the cluster: cluster.founders or the ports differ from those of node 1"
+          """
+          cannot bootstrap the cluster: cluster.founders or the ports differ from those of \
+          node 1; use the same settings on all replicas
+          """
       case .wait(let nodes):
         let causes = nodes.map { "node \($0.number) (\(found.failures[$0] ?? "not committed"))" }
         reason = "waiting for all initial members: " + causes.joined(separator: ", ")

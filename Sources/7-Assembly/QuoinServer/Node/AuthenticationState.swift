@@ -72,7 +72,11 @@ final class AuthenticationState {
     // The disk must not hold up the event loop.
     NIOThreadPool.singleton.submit { [marker, log, isEnabled] _ in
       guard !Self.write(marker, isEnabled) else { return }
-      log.error("cannot write \(marker): \(String(cString: strerror(errno)))")
+      log.error(
+        """
+        cannot write \(marker), which records whether authentication is enabled: \
+        \(String(cString: strerror(errno)))
+        """)
     }
   }
 

@@ -71,7 +71,7 @@ struct BackupCommand {
     }
     run.process.kill()
     running = nil
-    return "\(program) did not finish in time"
+    return "\(program) did not finish in time and was killed, because the node is shutting down"
   }
 
   private func due(_ version: Version) -> NIODeadline {
@@ -90,7 +90,7 @@ struct BackupCommand {
     case nil:
       guard now >= run.deadline else { return }
       run.process.kill()
-      if attemptsLeft == nil { failure = "\(program) took more than an hour" }
+      if attemptsLeft == nil { failure = "\(program) took more than an hour and was killed" }
     }
     (running, ended) = (nil, now)
   }

@@ -97,7 +97,8 @@ final class NodeBackups {
     let done = loop.makePromise(of: Void.self)
     written.futureResult.assumeIsolated().whenSuccess { isWritten in
       if let cause = isWritten
-        ? self.workers.report.failure : "writing the backup files took too long"
+        ? self.workers.report.failure
+        : "writing the backup files took too long while the node was shutting down"
       {
         self.log.error("the last backup to \(self.directory) failed: \(cause)")
       }

@@ -50,8 +50,9 @@ final class StatusReporter {
         """
       case .refused(.otherEpoch(let cluster)) where cluster.epoch < epoch:
         """
-        that node has the data of an earlier recovery epoch; rejoin it by running kvctl setup \
-        --join TOKEN --reset on it
+        that node has the data of an earlier recovery epoch (from before the cluster was \
+        last recovered or restored); rejoin it by running kvctl setup --join TOKEN --reset \
+        on it
         """
       case .refused(.otherEpoch):
         """

@@ -15,7 +15,10 @@ enum GuardProcess {
     guard let program = Executable.neighbour("vipguard"), Executable.isThere(program) else {
       throw .unusable(
         "vip.guard",
-        reason: "no vipguard listens at \(socket), and none is installed next to kvnode")
+        reason: """
+          no vipguard listens at \(socket), and none is installed next to kvnode; start \
+          vipguard, or install it in the same directory as kvnode
+          """)
     }
     let process: ChildProcess
     do throws(SpawnError) {

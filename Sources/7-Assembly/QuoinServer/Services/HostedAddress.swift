@@ -156,7 +156,11 @@ final class HostedAddress {
     for address in service.addresses {
       guard setting.networks.contains(where: { $0.contains(address) }) else {
         return .failure(
-          .init(description: "\(address) is outside this host's addresses.networks"))
+          .init(
+            description: """
+              \(address) is outside this host's addresses.networks; allow its network on this \
+              host (kvctl setup --networks)
+              """))
       }
       if let network = HostInterface.subnet(of: address)?.network, network.isReserved(address) {
         return .failure(
@@ -287,7 +291,9 @@ final class HostedAddress {
   /// Why this host cannot hold the address.
   private var obstacle: String? {
     if let reason = host.obstacle ?? unit?.obstacle { return reason }
-    guard host.hasCarrier else { return "the link is down" }
+    guard host.hasCarrier else {
+      return "the link is down on this host's interface for the address; see ip link show"
+    }
     guard case .conflict(let user) = conflicts.state else { return refusal?.reason }
     return "another host, \(user), uses the address; remove it from that host"
   }

@@ -25,7 +25,10 @@ final class ServiceHooks {
   /// Why the hook cannot run on this host.
   func obstacle(to hook: String) -> String? {
     guard let programs = setting.programs else {
-      return "addresses.programs is not set on this host"
+      return """
+        addresses.programs is not set on this host; set it to the directory that contains the \
+        hook \(hook)
+        """
     }
     let path = "\(programs)/\(hook)"
     guard access(path, X_OK) != 0 else { return nil }
