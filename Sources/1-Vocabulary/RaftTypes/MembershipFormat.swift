@@ -161,7 +161,9 @@ public enum MembershipFormat {
     var nodes: [NodeID] = []
     for _ in 0..<count {
       let node = NodeID(try reader.readUInt64())
-      if let last = nodes.last, node <= last { throw .inconsistent("\(node) is out of order") }
+      if let last = nodes.last, node <= last {
+        throw .inconsistent("\(node) is out of order in the member list")
+      }
       nodes.append(node)
     }
     return nodes

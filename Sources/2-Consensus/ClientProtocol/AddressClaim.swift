@@ -57,7 +57,7 @@ public struct AddressClaim: BinaryCoded, Hashable, Sendable {
     tier = try AddressTier(from: &reader)
     linger = TimeSpan(nanoseconds: try reader.readUInt64())
     guard linger <= Limits.linger else {
-      throw .inconsistent("an address claim has no expiry time")
+      throw .inconsistent("an address claim has an expiry time above the limit")
     }
   }
 }

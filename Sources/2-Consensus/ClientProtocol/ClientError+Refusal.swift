@@ -38,7 +38,10 @@ extension ClientError {
       case .settled:
         (.settled, "this Idempotency-Key was already marked as not applied; retry with a new one")
       case .tooManyOperations(let wait):
-        (.overloaded, "too many Idempotency-Keys; the oldest expires in \(wait / 1000 + 1) s")
+        (
+          .overloaded,
+          "too many Idempotency-Keys; retry when the oldest expires in \(wait / 1000 + 1) s"
+        )
       case .serviceNotFound: (.notFound, "no such service address; see `kvctl address ls`")
       case .serviceConflict: (.badRequest, Self.serviceConflict)
       case .tooManyServices(let limit):

@@ -127,7 +127,7 @@ extension Command: BinaryCoded {
     }
     let operation = try Self.readOperation(from: &reader)
     if case .session = operation, flags & ~Flag.signed != 0 {
-      throw .inconsistent("a session operation is never stamped")
+      throw .inconsistent("a session operation carries options that it does not support")
     }
     self.init(operation, stamp: stamp, key: key, lock: lock, caller: caller)
   }

@@ -60,7 +60,7 @@ extension MembershipView: BinaryCoded {
     for _ in 0..<count {
       let node = NodeID(try reader.readUInt64())
       if let last = matches.keys.last, node <= last {
-        throw .inconsistent("\(node) is out of order")
+        throw .inconsistent("\(node) is out of order in the member list")
       }
       matches[node] = LogIndex(try reader.readUInt64())
     }

@@ -144,7 +144,10 @@ extension Forwarding {
     }
     let buckets = Array(try reader.readSized(limit: Self.bucketCount))
     guard [0, Self.bucketCount].contains(buckets.count), buckets.allSatisfy({ $0 < targets.count })
-    else { throw .inconsistent("a bucket without a backend") }
+    else {
+      throw .inconsistent(
+        "the load balancer's table has the wrong size, or a bucket without a backend")
+    }
     self.init(port: port, isUDP: isUDP, seed: seed, targets: targets, buckets: buckets)
   }
 }

@@ -33,7 +33,7 @@ extension Flow {
     let localPort = try reader.readUInt16()
     let remote = try IPAddress(from: &reader)
     guard local.family == remote.family else {
-      throw .inconsistent("a connection of \(local) with \(remote)")
+      throw .inconsistent("a connection of \(local) with \(remote) mixes IPv4 and IPv6")
     }
     self.init(
       local: local, localPort: localPort, remote: remote, remotePort: try reader.readUInt16())

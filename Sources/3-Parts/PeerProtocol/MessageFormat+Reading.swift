@@ -81,7 +81,10 @@ extension MessageFormat {
       }
       guard entry.index.number < Limits.number, entry.term.number < Limits.number,
         entry.logTime.milliseconds < Limits.number
-      else { throw .inconsistent("the term or index of entry \(entry.position) is out of range") }
+      else {
+        throw .inconsistent(
+          "the term, index or timestamp of entry \(entry.position) is out of range")
+      }
       last = entry.position
       entries.append(entry)
     }
@@ -117,7 +120,7 @@ extension MessageFormat {
     for _ in 0..<count {
       let position = try reader.readPosition()
       guard position.index > positions.last?.index ?? .zero else {
-        throw .inconsistent("position \(position) is out of order")
+        throw .inconsistent("log position \(position) is out of order")
       }
       positions.append(position)
     }

@@ -41,7 +41,10 @@ extension LogFault: CustomStringConvertible {
       "\(path) has format version \(found), but this binary supports \(supported): run the "
         + "version that wrote it"
     case .foreign(let path, let found, let expected):
-      "\(path) belongs to \(found), not to \(expected)"
+      """
+      \(path) belongs to \(found), not to \(expected); check that this is the node's own data \
+      directory
+      """
     case .alreadyFormatted(let found):
       "the data directory is not empty: it contains \(found.joined(separator: ", "))"
     case .file(let fault): "\(fault)"

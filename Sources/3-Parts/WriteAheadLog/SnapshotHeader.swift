@@ -82,7 +82,8 @@ enum SnapshotHeader {
       let length = try? reader.readUInt32()
     else { throw damaged(path, 0, "the file is truncated within its header") }
     guard zero == 0, length <= UInt32(Limits.snapshotHeader) else {
-      throw damaged(path, 0, "the header's length is out of bounds")
+      throw damaged(
+        path, 0, "the header's length is out of bounds, or its reserved field is not zero")
     }
     return Int(length)
   }

@@ -41,11 +41,21 @@ extension CertificateFolder {
   /// between the two files leaves a usable pair.
   func apply(_ update: AuthorityUpdate) throws(CertificateFault) {
     guard try trusted().contains(where: update.isSigned) else {
-      throw CertificateFault("the update is not signed by a CA that this node trusts")
+      throw CertificateFault(
+        """
+        the update is not signed by a CA that this node trusts; compare the output of kvctl ca \
+        show on the nodes
+        """
+      )
     }
     let certificates = try KeyedCertificate.certificates(update.text)
     guard let current = try authority(), certificates.contains(current.certificate) else {
-      throw CertificateFault("the CA update omits the CA that this node uses for signing")
+      throw CertificateFault(
+        """
+        the CA update omits the CA that this node uses for signing, or this node does not have \
+        the CA's key
+        """
+      )
     }
     var next: Authority?
     if update.text.contains("PRIVATE KEY") {

@@ -50,7 +50,12 @@ package struct CertificateFolder: Hashable, Sendable {
     guard
       let certificate = known.first(where: { $0.publicKey == Certificate.PublicKey(own.publicKey) })
     else {
-      throw CertificateFault("\(authorityKeyFile) matches no certificate in \(authorityFile)")
+      throw CertificateFault(
+        """
+        \(authorityKeyFile) matches no certificate in \(authorityFile); the CA's key and \
+        certificate must come from the same CA
+        """
+      )
     }
     return try Authority(certificate, key: own)
   }

@@ -14,7 +14,12 @@ package enum SecretFile {
     var status = stat()
     guard fstat(file, &status) == 0 else { throw failure("cannot read \(path)") }
     guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Limits.fileBytes else {
-      throw CertificateFault("\(path) is not a key or certificate file")
+      throw CertificateFault(
+        """
+        \(path) is not a key or certificate file: expected a regular file of at most \
+        \(Limits.fileBytes) bytes
+        """
+      )
     }
     guard !isSecret || isPrivate(status) else {
       let mode = String(status.st_mode & 0o777, radix: 8)

@@ -26,7 +26,8 @@ extension NetworkFault: CustomStringConvertible {
   package var description: String {
     switch self {
     case .noSuchInterface(let name): "interface \(name) does not exist; see ip link"
-    case .notEthernet(let name): "\(name) is not an Ethernet interface"
+    case .notEthernet(let name):
+      "\(name) is not an Ethernet interface; choose one that ip link shows as link/ether"
     case .notPermitted(let operation): "\(operation): permission denied; run as root"
     case .unsupported(let what): "this kernel cannot \(what)"
     case .addressTaken(let interface): "the address is already configured on interface \(interface)"

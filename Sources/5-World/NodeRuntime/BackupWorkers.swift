@@ -177,7 +177,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
         state.chainFailure = nil
       }
       if lacking == nil, wasRestorable {
-        state.noteGap("log entries are missing before index \(batch.end.position.index.number)")
+        state.noteGap(
+          "the backup's log entries are missing before index \(batch.end.position.index.number)")
       }
       return lacking
     }
@@ -340,7 +341,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   /// Without the file's name, which is another each time, and without advice that is for a log.
   private static func cause(_ error: any Error) -> String {
     switch (error as? FileFault).map(LogFault.file) ?? error as? LogFault {
-    case .diskFull, .file(.noSpace): "the backup disk (backup.to) is full"
+    case .diskFull, .file(.noSpace): "the backup disk (backup.to) is full; free up space on it"
     case .file(.notFound):
       """
       the backup directory (backup.to) does not exist; create it and make it writable by the \

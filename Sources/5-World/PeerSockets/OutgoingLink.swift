@@ -240,7 +240,12 @@ final class OutgoingLink {
         guard let peer = hub.security?.peer(on: channel) else {
           return give(
             up: channel,
-            unreachable("the peer's TLS certificate is not a cluster member's certificate"))
+            unreachable(
+              """
+              the peer's TLS certificate is not a cluster member's certificate; check the peer \
+              address
+              """
+            ))
         }
         guard peer.node == identity.node else {
           return give(

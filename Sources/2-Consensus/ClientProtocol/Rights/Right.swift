@@ -58,7 +58,7 @@ extension RightsFault {
       (.badRequest, "the limit of users, roles or permissions is reached; remove unused ones")
     case .badName:
       (.badRequest, "a name must be 1 to 128 printable ASCII characters, without a colon")
-    case .emptyRange: (.badRequest, "the key range is empty")
+    case .emptyRange: (.badRequest, "the key range is empty: its start must sort before its end")
     }
   }
 }

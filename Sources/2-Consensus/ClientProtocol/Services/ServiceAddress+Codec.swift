@@ -145,7 +145,7 @@ extension TimeSpan {
   init(lingerFrom reader: inout ByteReader) throws(DecodingFault) {
     self.init(nanoseconds: try reader.readUInt64())
     guard self <= Limits.serviceLinger else {
-      throw .inconsistent("an address assignment has no expiry time")
+      throw .inconsistent("an address assignment has an expiry time above the limit")
     }
   }
 }

@@ -294,7 +294,8 @@ extension OperationTable {
     }
     let name = OperationName(bytes, owner: owner)
     guard operations[name] == nil, owner != "", time <= clock, quota.total <= quota.capacity else {
-      throw .inconsistent("duplicate idempotency key, or too many keys")
+      throw .inconsistent(
+        "duplicate idempotency key, or too many keys, or one with an invalid owner or timestamp")
     }
     add(name, Operation(fingerprint: fingerprint, time: time, answer: answer))
   }

@@ -39,7 +39,10 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     let time = LogTime(milliseconds: try reader.readUInt64())
     guard revision >= Revision(1), revision.number < Self.numberLimit, compacted <= revision,
       index.number < Self.numberLimit, time.milliseconds < Self.numberLimit
-    else { throw .inconsistent("revisions or index out of range") }
+    else {
+      throw .inconsistent(
+        "the store's revision, compacted revision, log index or timestamp is out of range")
+    }
     contents.revision = revision
     contents.compacted = compacted
     contents.appliedIndex = index

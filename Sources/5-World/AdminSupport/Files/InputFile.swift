@@ -42,7 +42,8 @@ package struct InputFile: ~Copyable {
   /// Goes back to where reading began. Only of an input that `isRepeatable`.
   func rewind() throws(CommandFailure) {
     guard let start, (try? descriptor.seek(offset: start, from: .start)) != nil else {
-      throw CommandFailure("cannot read \(name) a second time")
+      throw CommandFailure(
+        "cannot read \(name) a second time; save the input to a regular file first")
     }
   }
 

@@ -21,7 +21,12 @@ package struct BackedUpState: Sendable {
     }
     let source = try SnapshotSource(path, monitor: monitor)
     guard time == nil else {
-      throw CommandFailure("--at needs a backup directory, not a snapshot", status: .usage)
+      throw CommandFailure(
+        """
+        --at needs a backup directory, not a snapshot; omit --at, or specify the backup.to \
+        directory
+        """,
+        status: .usage)
     }
     do throws(LogFault) { (store, descriptor) = (try source.load(), source.descriptor) } catch {
       throw SnapshotSource.failure(error, path)

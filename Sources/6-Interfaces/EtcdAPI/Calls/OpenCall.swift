@@ -147,7 +147,8 @@ final class UnaryCall: CallHandler {
 
   func receive(_ message: Bytes) {
     guard self.message == nil else {
-      return output.end(Status(.invalidArgument, "this call takes one message"))
+      return output.end(
+        Status(.invalidArgument, "this call takes one message, but the client sent more"))
     }
     self.message = message
   }

@@ -7,9 +7,14 @@ extension CompareRequest {
   /// Appends comparisons of the store that all hold exactly when this one does.
   /// - Returns: false if there are none such; use `holds(forLease:)` on the keys instead.
   func append(to comparisons: inout [Comparison]) throws(Status) -> Bool {
-    guard 0...4 ~= target else { throw Status(.invalidArgument, "unknown target of a comparison") }
+    guard 0...4 ~= target else {
+      throw Status(
+        .invalidArgument, "unknown target of a comparison; use VERSION, CREATE, MOD, VALUE or LEASE"
+      )
+    }
     guard Self.relations.indices.contains(relation) else {
-      throw Status(.invalidArgument, "unknown result of a comparison")
+      throw Status(
+        .invalidArgument, "unknown result of a comparison; use EQUAL, GREATER, LESS or NOT_EQUAL")
     }
     let (range, relation) = (try span.range(), Self.relations[relation])
     func add(_ relation: Comparison.Relation, _ target: Comparison.Target) {

@@ -70,7 +70,11 @@ extension ClientConnection {
 
   var missingCertificate: Refusal? {
     guard server.security?.needsName == true, callerName == nil else { return nil }
-    let message = "this node requires a client certificate issued to a user (tls.ask)"
+    let message =
+      """
+      this node requires a client certificate issued to a user (tls.ask); pass one with --cert \
+      and --key
+      """
     return Refusal(.badRequest(message), status: 403)
   }
 

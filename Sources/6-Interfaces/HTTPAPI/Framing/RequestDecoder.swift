@@ -147,7 +147,7 @@ struct RequestDecoder {
     let digits = line.trimmed(0..<end)
     // Fifteen digits are more than any body has, and less than an Int.
     guard digits.lowerBound == 0, 1...15 ~= digits.count else {
-      throw .malformed("a chunk's size is missing or too long")
+      throw .malformed("a chunk's size is missing or too long, or has leading whitespace")
     }
     var size = 0
     for i in digits {
@@ -172,7 +172,9 @@ struct RequestDecoder {
       searched = length
       return nil
     }
-    guard end > 0, bytes[end - 1] == 0x0d else { throw .malformed("a line ends without a CR") }
+    guard end > 0, bytes[end - 1] == 0x0d else {
+      throw .malformed("a line ends without a CR; HTTP lines must end with CRLF")
+    }
     searched = 0
     spent += length
     return end - 1

@@ -97,7 +97,8 @@ struct MemberReader {
       throw .exceeds("the length of the address in \(name)", Limits.memberAddressBytes)
     }
     guard address.host != "0.0.0.0", address.host != "::" else {
-      throw .badRequest("\(name) must be an address that the other members can reach")
+      throw .badRequest(
+        "\(name) must be an address that the other members can reach, not 0.0.0.0 or ::")
     }
     return text
   }

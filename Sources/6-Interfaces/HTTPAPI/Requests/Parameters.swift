@@ -49,7 +49,7 @@ struct Parameters {
   func number(_ parameter: Parameter) throws(ClientError) -> UInt64? {
     guard let value = self[parameter] else { return nil }
     guard let number = Decimal.read(value) else {
-      throw .badRequest("\(parameter.name) is not a whole number")
+      throw .badRequest("\(parameter.name) is not a whole number, or is negative or too large")
     }
     return number
   }

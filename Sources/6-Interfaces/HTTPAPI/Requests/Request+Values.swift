@@ -32,7 +32,9 @@ extension Request {
 
   func lease() throws(ClientError) -> LeaseID? {
     guard let number = try parameters.number(.lease) else { return nil }
-    guard number > 0 else { throw .badRequest("lease must be a lease ID") }
+    guard number > 0 else {
+      throw .badRequest("lease must be a lease ID greater than 0; omit it for no lease")
+    }
     return LeaseID(number)
   }
 

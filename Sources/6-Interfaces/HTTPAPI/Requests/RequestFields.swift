@@ -87,7 +87,9 @@ struct RequestFields {
       }
     case 10 where name.isField("connection"): readConnection(value)
     case 11 where name.isField("x-min-index"):
-      guard let index = value.decimal else { return refuse("X-Min-Index is not a whole number") }
+      guard let index = value.decimal else {
+        return refuse("X-Min-Index is not a whole number, or is negative or too large")
+      }
       minIndex = max(minIndex ?? .zero, LogIndex(index))
     case 12 where name.isField("content-type"):
       guard value.count > 10, value.extracting(0..<10).isField("multipart/") else { return }
@@ -96,7 +98,7 @@ struct RequestFields {
     case 13 where name.isField("authorization"): credential = Credential(value)
     case 14 where name.isField("content-length"):
       guard let number = value.decimal, let length = Int(exactly: number) else {
-        throw .malformed("Content-Length is not a whole number")
+        throw .malformed("Content-Length is not a whole number, or is negative or too large")
       }
       guard contentLength == nil else { throw .malformed("Content-Length is given twice") }
       contentLength = length

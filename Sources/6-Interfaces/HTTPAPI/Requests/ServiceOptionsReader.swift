@@ -67,7 +67,11 @@ struct ServiceOptionsReader {
       Set(options.group + [service.address]).count == options.group.count + 1
     else {
       throw .badRequest(
-        "group must list at most \(ServiceOptions.mostGrouped) additional addresses, each once")
+        """
+        group must list at most \(ServiceOptions.mostGrouped) additional addresses, each once, \
+        and not the service address itself
+        """
+      )
     }
     (options.unit, options.balancer) = (try unit(of: service), try balancer(on: service.address))
     return options
@@ -113,8 +117,8 @@ struct ServiceOptionsReader {
       backends.allSatisfy({ $0.address.family == address.family && $0.address != address })
     else {
       throw .badRequest(
-        "backends must be at most \(Balancer.mostBackends) distinct servers of the address's IP "
-          + "version"
+        "backends must be at most \(Balancer.mostBackends) distinct servers of the address's "
+          + "IP version, and not the service address itself"
       )
     }
     var balancer = Balancer(on: address, port: port, isUDP: kind == "udp")

@@ -101,7 +101,8 @@ struct ServiceReader {
     var service = ServiceAddress(
       address, name: try named("name", name) ?? "\(address)", policy: policy)
     guard nodes.count <= 64, Set(nodes).count == nodes.count, !nodes.contains(NodeID(0)) else {
-      throw .badRequest("nodes must list at most 64 members, each once")
+      throw .badRequest(
+        "nodes must list at most 64 members, each once, by their node IDs (1 or higher)")
     }
     service.nodes = nodes
     if let interface {

@@ -39,7 +39,10 @@ package struct HostNames: Sendable {
   /// A page of another server would come with the password that the browser knows.
   static func checkOrigin(_ host: Authority?, _ origin: Authority?) throws(Refusal) {
     guard origin == nil || origin == host else {
-      throw Refusal(.badRequest("cross-origin requests are not allowed"), status: 403)
+      throw Refusal(
+        .badRequest(
+          "cross-origin requests are not allowed: the Origin header must match the Host header"),
+        status: 403)
     }
   }
 

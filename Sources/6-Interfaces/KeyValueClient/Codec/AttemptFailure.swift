@@ -44,7 +44,7 @@ struct AttemptFailure: Error, Sendable {
       isTLSRejection = true
     case .lost(let why):
       error = ClientError(
-        .connectionLost, "\(endpoint): \(why) before the response was complete",
+        .connectionLost, "\(endpoint): \(why), which interrupted the request",
         outcome: .unknown, retryable: true)
     case .timedOut:
       error = ClientError(

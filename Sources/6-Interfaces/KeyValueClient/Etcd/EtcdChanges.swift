@@ -33,7 +33,9 @@ package struct EtcdChanges: Sendable {
   package func next() async throws(ClientError) -> News {
     let news: News
     do throws(ExchangeFailure) {
-      guard let line = try await stream.next() else { throw .lost("the server ended the watch") }
+      guard let line = try await stream.next() else {
+        throw .lost("the server closed the watch stream unexpectedly")
+      }
       do throws(ReplyFault) { news = try Self.news(in: line) } catch { throw .lost("\(error)") }
     } catch {
       throw AttemptFailure(error, at: endpoint).error

@@ -27,7 +27,7 @@ package final class Encryption: Sendable {
     } catch NIOSSLError.failedToLoadPrivateKey {
       return "the key does not match the client certificate"
     } catch NIOSSLError.failedToLoadCertificate {
-      return "a certificate cannot be used for TLS"
+      return "a certificate cannot be used for TLS; check the client and CA certificate files"
     } catch {
       return error.inFewWords
     }

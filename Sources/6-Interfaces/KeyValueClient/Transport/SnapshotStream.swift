@@ -72,7 +72,10 @@ struct SnapshotStream {
     let number = { (name: String) in head.headers.first(name: name).flatMap { UInt64($0) } }
     guard let term = number("x-snapshot-term"), let index = number("x-snapshot-index"),
       let size = number("x-snapshot-size")
-    else { throw lost("the response does not identify the snapshot") }
+    else {
+      throw lost(
+        "the response does not identify the snapshot (missing or invalid X-Snapshot headers)")
+    }
     let position = LogPosition(term: Term(term), index: LogIndex(index))
     var reached = offset
     while case .body(let bytes)? = try await next(&parts) {

@@ -73,7 +73,7 @@ struct WatchFeed: Sendable {
   private func line(of stream: LineStream) async throws(AttemptFailure) -> WatchLine {
     do throws(ExchangeFailure) {
       guard let line = try await stream.next() else {
-        throw .lost("the server ended the watch")
+        throw .lost("the server closed the watch stream unexpectedly")
       }
       do throws(ReplyFault) { return try ReplyReader.watchLine(line) } catch {
         throw .lost("\(error)")
