@@ -45,7 +45,7 @@ extension KernelTests {
         after: "link add eth1 type veth peer name eth2", "link add br1 type bridge",
         "link set eth2 master br1")
       let finding = report.findings.first { $0.subject == "other interfaces" }
-      let names = finding?.remark.split(separator: " too").first?.split { " ,".contains($0) }
+      let names = finding?.remark.split(separator: ";").first?.split { " ,".contains($0) }
       #expect(names.map { $0.suffix(2).sorted() } == ["br1", "eth1"], "\(report)")
       #expect(report.tier == .gateAndLifetime)
     }
