@@ -28,10 +28,14 @@ SEMANTIC_ERRORS = [
     r"^(a )?key must not be empty|^a comparison (needs|must have)|^value cannot be set",
     r"^an address with the policy follow|^interval must be at least|^a member cannot replace",
     r"^the only precondition that|^If-None-Match must be|^the key range is empty",
+    r"^hook_failure, hook_timeout and|^stop_timeout needs|^a balancer needs|^network checks cannot",
+    r"^backends must be at most \d+ distinct",
     # The values of durations, addresses and opaque strings.
     r"ttl (of|must be) at least|a (time|duration) (such as|up to a day)|^a put needs a key",
     r"^address must be a unicast|^(peer|client) must be|expected a check of the node|cursor",
+    r"expected IP:PORT|^(unit|backend_check|stop_timeout) must be|verify_interval must be at least",
     # The cluster's state.
+    r"^a grouped address or a unit can belong|is an address of node \d",
     r"^node \d+ (is|already uses)|revision does not exist yet|support feature level",
     r"^the join token|^the update is not signed|maximum number of members|^the user root ",
 ]
