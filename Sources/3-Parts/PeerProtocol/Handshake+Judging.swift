@@ -81,7 +81,7 @@ extension Handshake.Refusal: CustomStringConvertible {
       "two processes use node ID \(node); stop the one on the copied disk or cloned machine, "
         + "and give it its own ID and an empty data directory"
     case .unknownLevel(let levels):
-      "the cluster is at feature level \(levels.lowerBound), which one of the two binaries "
+      "the cluster is at feature \(levels.lowerBound), which one of the two binaries "
         + "does not support: upgrade the older node"
     case .unknownMember(let node): "\(node) is not a member: it was removed or never added"
     case .replacedDisk(let disk):

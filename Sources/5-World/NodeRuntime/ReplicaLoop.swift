@@ -200,7 +200,7 @@ where Files: Sendable {
     case .changedLevel(let level):
       log.notice(
         """
-        the cluster is at feature level \(level); binaries that do not support it can no longer \
+        the cluster is at feature \(level); binaries that do not support it can no longer \
         join
         """
       )

@@ -65,7 +65,7 @@ struct Members: Sendable {
     let target = wanted ?? .newest
     let behind = nodes(behind: target, &node).map { "\($0.number)" }
     if target > .newest {
-      let message = "this binary does not support feature level \(target): upgrade all nodes first"
+      let message = "this binary does not support feature \(target): upgrade all nodes first"
       requests.fail(ticket, .badRequest(message), &node)
     } else if target <= node.store.level {
       requests.finish(ticket, .levelRaised(node.store.level), &node)
