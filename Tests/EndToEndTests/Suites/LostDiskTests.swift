@@ -45,7 +45,11 @@ extension EndToEnd {
         try Folder.copy(cluster.directory(victim), to: copy)
         try cluster.start(victim)
         for number in 1...5 { try await cluster.client.put("after\(number)", "2") }
-        try await cluster.converges()
+        // A follower can apply entries before it has synced and acknowledged them.
+        _ = try await eventually("node \(victim) has acknowledged everything") {
+          let members = try? await cluster.client(at: cluster.endpoint(leader)).members().members
+          return members?.contains { $0.id.number == victim && $0.lag == 0 } == true ? true : nil
+        }
         #expect(try await cluster.stop(victim) == .exit(0))
         cluster.wipe(victim)
         try Folder.copy(copy, to: cluster.directory(victim))
