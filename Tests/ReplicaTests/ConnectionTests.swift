@@ -35,11 +35,9 @@ struct ConnectionTests {
   @Test("a member that an uncommitted configuration leaves out stays connected")
   func uncommitted() {
     var (trio, leader, _) = Trio.led()
-    let (follower, other) = (leader % 3 + 1, (leader + 1) % 3 + 1)
-    // The leader hears nobody: what it appends stays uncommitted.
-    trio.cut = [
-      [UInt64(follower), UInt64(leader)], [UInt64(other), UInt64(leader)],
-    ]
+    let follower = leader % 3 + 1
+    // Only the leader's disk works: what it appends stays uncommitted.
+    for number in 1...3 where number != leader { trio[number].storage.isHeld = true }
     _ = trio.call(leader, .changeMembership(.demote(NodeID(UInt64(follower)))))
     #expect(trio[follower].replica.core.membership?.isJoint == true)
     #expect(trio[follower].peers?.members.count == 3)

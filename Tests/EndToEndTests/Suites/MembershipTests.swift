@@ -101,6 +101,32 @@ extension EndToEnd {
       }
     }
 
+    @Test(
+      "with one of three frozen, no protocol takes a live voter away, and the frozen one can go")
+    func keepsQuorum() async throws {
+      try await Cluster.use { cluster in
+        try await cluster.comesToLose(1)
+        let leader = try await cluster.leader()
+        let (live, frozen) = (leader % 3 + 1, (leader + 1) % 3 + 1)
+        let follower = ["--endpoints", cluster.endpoint(live).description]
+        try cluster.signal(frozen, SIGSTOP)
+        for (verb, id) in [("demote", live), ("remove", live), ("remove", leader)] {
+          let run = try await cluster.kvctl(
+            ["member", verb, "\(id)", "--patience", "3s"] + follower)
+          try #require(run.errors.contains("node \(frozen) is down or behind"), "\(run.errors)")
+          #expect(run.code != 0 && run.isOneLineOfErrors)
+        }
+        let connection = try RawConnection(cluster.endpoint(live))
+        try connection.send(
+          "POST /v3/cluster/member/remove HTTP/1.1\r\nHost: localhost\r\nContent-Length: 8\r\n\r\n"
+            + #"{"ID":\#(live)}"#)
+        #expect(try connection.reply()?.text.contains("etcdserver: unhealthy cluster") == true)
+        let removed = try await cluster.kvctl(["member", "remove", "\(frozen)"] + follower)
+        #expect(removed.code == 0, "\(removed.errors)")
+        #expect(try await cluster.kvctl(["put", "k", "v"] + follower).code == 0)
+      }
+    }
+
     @Test("a node takes another's place in one step")
     func replace() async throws {
       try await Cluster.use { cluster in

@@ -1,4 +1,5 @@
 import ClientProtocol
+import Glibc
 import KeyValueClient
 import RaftTypes
 import Testing
@@ -64,6 +65,20 @@ struct RollingUpgrade {
     }
   }
 
+  /// On a terminal, `cluster upgrade` warns of an unreachable member and asks.
+  private func declineUpgrade(without id: Int) async throws {
+    var (master, slave): (Int32, Int32) = (0, 0)
+    try #require(openpty(&master, &slave, nil, nil, nil) == 0)
+    defer { for end in [master, slave] { close(end) } }
+    let terminal = String(cString: try #require(ttyname(slave)))
+    try #require(write(master, "no\n", 3) == 3)
+    try await restart(id, as: nil) {
+      let run = try await cluster.kvctl(
+        ["cluster", "upgrade"] + cluster.connection, input: terminal)
+      #expect(run.code == 1 && run.errors.contains("node \(id) is unreachable"), "\(run.errors)")
+    }
+  }
+
   /// Raises the level, which is refused while a node runs the release. Afterwards the release
   /// cannot take part, and harms nothing.
   func raiseLevel(from level: Level) async throws {
@@ -72,6 +87,9 @@ struct RollingUpgrade {
     let early = try await cluster.ctl("cluster", "upgrade")
     #expect(early.code == 1, "\(early.output)")
     try await restart(follower, as: nil)
+    #expect(try await cluster.client.status().level == level)
+
+    try await declineUpgrade(without: follower)
     #expect(try await cluster.client.status().level == level)
 
     let upgraded = try await cluster.ctl("cluster", "upgrade")

@@ -120,6 +120,16 @@ struct Lone {
     try accept(node.log.last, from: n2)
   }
 
+  mutating func answerRound(from peer: NodeID) throws {
+    guard case .leader(let leadership) = node.role else { return }
+    let reply = HeartbeatReply(
+      round: leadership.rounds.newest, mark: nil, applied: .zero, needsState: false, isFit: true,
+      loyalty: .zero)
+    try step(
+      .received(Envelope(from: peer, to: node.id, term: node.term, message: .heartbeatReply(reply)))
+    )
+  }
+
   mutating func accept(_ position: LogPosition, from peer: NodeID) throws {
     try receive(
       .appendReply(.accepted(durable: position)), from: peer, term: node.term.number)

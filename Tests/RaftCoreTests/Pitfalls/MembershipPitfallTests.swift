@@ -25,6 +25,7 @@ struct MembershipPitfallTests {
     var lone = Lone()
     try lone.leadInEarnest()
     try lone.step(.changeMembership(.remove(n3), 1))
+    try lone.answerRound(from: n2)
     #expect(lone.node.membership?.isJoint == true)
     try lone.step(.changeMembership(.addLearner(Cluster.member(4)), 2))
     #expect(lone.effects.refusedChanges.map(\.reason) == [.changeUnderWay])
@@ -240,8 +241,10 @@ struct MembershipPitfallTests {
     try lone.step(.peerDisk(n3, DiskIncarnation(77)))
     try lone.leadInEarnest()
     try lone.wait(.milliseconds(60))
+    try lone.answerRound(from: n2)
     #expect(lone.node.membership?.isJoint == false)
     try lone.step(.peerDisk(n3, DiskIncarnation(78)))
+    try lone.answerRound(from: n2)
     #expect(lone.node.membership?.isJoint == true)
   }
 

@@ -32,6 +32,7 @@ extension RaftNode {
     // This node was the leader until now, so a leader was heard now.
     leaderContact = now
     for origin in leadership.reads.all { refuse(origin, .notLeader) }
+    rejectPendingChange(.notLeader)
     switch leadership.transfer {
     case .none: break
     case .catchingUp(_, _, let parked), .parting(_, _, let parked):

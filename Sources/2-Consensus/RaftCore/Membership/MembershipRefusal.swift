@@ -19,4 +19,7 @@ public enum MembershipRefusal: Error, Hashable, Sendable {
   case addressTaken(by: NodeID)
   /// A cluster has at most `Membership.most` members.
   case tooManyMembers
+  /// The change would leave the cluster without a quorum, because these voters do not respond or
+  /// lack committed entries.
+  case wouldLoseQuorum(unavailable: [NodeID])
 }

@@ -2,17 +2,41 @@ internal import Determinism
 internal import RaftTypes
 
 // How the configuration changes (§6; dissertation §4): one step at a time, each committed before
-// the next. The leader takes every following step by itself.
+// the next. The leader takes every following step by itself. A step that changes who decides waits
+// for a `LivenessProbe`.
 extension RaftNode {
   mutating func change(_ change: MembershipChange, _ ticket: Ticket) {
     do throws(MembershipRefusal) {
       guard isLeader else { throw .notLeader }
-      guard mayReconfigure, let membership, !membership.isJoint else { throw .changeUnderWay }
+      guard mayReconfigure, let membership, !membership.isJoint,
+        role.leadership?.pendingChange == nil
+      else { throw .changeUnderWay }
       let next = try membership.stepping(by: change)
-      reconfigure(next, ticket)
+      guard needsProbe(next) else { return reconfigure(next, ticket) }
+      let pending = PendingChange(next: next, ticket: ticket, probe: beginProbe())
+      role.leadership?.pendingChange = pending
     } catch {
       effects.refusedChanges.append(RefusedChange(ticket: ticket, reason: error))
     }
+  }
+
+  /// No other configuration is appended while a change is pending, so it still follows the one in
+  /// force.
+  private mutating func advance(_ pending: PendingChange) {
+    guard mayReconfigure else { return rejectPendingChange(.changeUnderWay) }
+    if hasLiveQuorum(pending.next, by: pending.probe) {
+      role.leadership?.pendingChange = nil
+      reconfigure(pending.next, pending.ticket)
+    } else if now >= pending.probe.deadline {
+      let unavailable = unavailableVoters(of: pending.next, by: pending.probe)
+      rejectPendingChange(.wouldLoseQuorum(unavailable: unavailable))
+    }
+  }
+
+  mutating func rejectPendingChange(_ reason: MembershipRefusal) {
+    guard let pending = role.leadership?.pendingChange else { return }
+    role.leadership?.pendingChange = nil
+    effects.refusedChanges.append(RefusedChange(ticket: pending.ticket, reason: reason))
   }
 
   /// A connection shows on which disk `peer` is now. Only a leader uses that, and only when the
@@ -36,17 +60,40 @@ extension RaftNode {
 
   /// The next step of a change that is under way, whoever began it (pitfall 27).
   mutating func advanceMembership() {
-    guard role.isTransitional || !disks.isEmpty, mayReconfigure, let membership else { return }
+    guard role.isTransitional || !disks.isEmpty else { return }
+    if let pending = role.leadership?.pendingChange { return advance(pending) }
+    guard mayReconfigure, let membership else { return }
+    // A majority of the incoming voters has just committed the joint configuration.
     if membership.isJoint { return reconfigure(membership.leavingJoint) }
     for (peer, disk) in disks {
-      if let next = membership.renewing(peer, on: disk) { return reconfigure(next) }
+      if let next = membership.renewing(peer, on: disk) {
+        if mayStep(to: next, for: peer) { reconfigure(next) }
+        return
+      }
       // The configuration has this disk now, or no such member: forget it, so that it does not
       // count as news later.
       disks[peer] = nil
     }
     for member in membership.prospects {
-      if let next = judge(member, in: membership) { return reconfigure(next) }
+      // A learner that has caught up is not judged again while the probe for its promotion runs.
+      let next =
+        probe(for: member.id) == nil
+        ? judge(member, in: membership) : membership.promoting(member.id)
+      if let next, mayStep(to: next, for: member.id) { return reconfigure(next) }
     }
+  }
+
+  /// Whether an automatic step may be taken now. If not, it is tried again in a later step.
+  private mutating func mayStep(to next: Membership, for member: NodeID) -> Bool {
+    guard needsProbe(next) else { return true }
+    if let probe = probe(for: member) { return hasLiveQuorum(next, by: probe) }
+    let probe = beginProbe()
+    role.leadership?.probes[member] = probe
+    return false
+  }
+
+  private func probe(for member: NodeID) -> LivenessProbe? {
+    role.leadership?.probes[member].flatMap { now < $0.deadline ? $0 : nil }
   }
 
   private mutating func judge(_ member: Member, in membership: Membership) -> Membership? {
@@ -67,6 +114,7 @@ extension RaftNode {
   }
 
   private mutating func reconfigure(_ next: Membership, _ ticket: Ticket? = nil) {
+    role.leadership?.probes = SortedMap()
     appendOwn(
       [Proposal(ticket: ticket ?? 0, payload: .membership(next))], logTime,
       announce: ticket != nil)

@@ -62,7 +62,8 @@ public enum Input: Hashable, Sendable {
   /// itself: the leader begins the next term.
   case transfer(to: NodeID?)
   /// An operator wants another membership. Its first configuration is announced and committed like
-  /// a proposal of this ticket.
+  /// a proposal of this ticket. One that changes the voters is first held for a round of
+  /// heartbeats, and rejected unless a quorum of the new voters answers.
   case changeMembership(MembershipChange, Ticket)
   /// A connection to this peer shows on which disk it runs.
   case peerDisk(NodeID, DiskIncarnation)

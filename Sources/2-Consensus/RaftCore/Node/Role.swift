@@ -88,6 +88,10 @@ public struct Leadership: Hashable, Sendable {
   var transfer: TransferState
   /// Learners on their way to becoming voters.
   var catchUps: SortedMap<NodeID, CatchUp> = SortedMap()
+  /// An operator's change that is not appended yet.
+  var pendingChange: PendingChange?
+  /// For automatic steps that are due, by the member that each is about.
+  var probes: SortedMap<NodeID, LivenessProbe> = SortedMap()
   /// Whether that configuration must be followed by another: it is joint, or has such learners.
   var isTransitional = false
   /// The newest mark at which a quorum has equal states.
@@ -124,9 +128,10 @@ extension Role {
     if case .leader(let leadership) = self { leadership.configuration } else { nil }
   }
 
-  /// Whether a leader's configuration calls for another one.
+  /// Whether a leader's configuration, or an operator, calls for another one.
   var isTransitional: Bool {
-    if case .leader(let leadership) = self { leadership.isTransitional } else { false }
+    guard case .leader(let leadership) = self else { return false }
+    return leadership.isTransitional || leadership.pendingChange != nil
   }
 
   /// The leadership, changed in place: it is moved out and back, so that nobody else holds it then.

@@ -31,6 +31,10 @@ extension ClientError {
     "this node has had no leader for ten seconds, so its copy of the RBAC permissions may be "
       + "out of date; use another node"
   )
+  static let rewoundWithoutLeader = transient(
+    .noQuorum,
+    "this node did not stop cleanly and has had no leader since, so its state may be older than "
+      + "what it served before; use another node, or start a majority of the voters")
   static let corruptState = transient(
     .starting, "this node's state is corrupt and is being replaced; use another node")
   static let diskFull = transient(
@@ -173,6 +177,16 @@ extension ClientError {
       self = .badRequest(
         "the cluster has the maximum number of members: remove one first with `kvctl member remove`"
       )
+    case .wouldLoseQuorum(let unavailable):
+      let list = unavailable.map { "\($0.number)" }.joined(separator: ", ")
+      let subject = unavailable.count == 1 ? "node \(list) is" : "nodes \(list) are"
+      let cause =
+        unavailable.isEmpty ? "the voters respond too slowly" : subject + " down or behind"
+      self = ClientError(
+        .noQuorum,
+        "the change would leave the cluster without a quorum, because \(cause); nothing was "
+          + "changed. Start or remove failed members first: see `kvctl status`",
+        outcome: .notApplied, retryable: false)
     }
   }
 }

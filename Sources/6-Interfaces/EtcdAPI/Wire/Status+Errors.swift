@@ -86,6 +86,8 @@ extension Status {
       return
     }
     switch error.code {
+    // A membership change that would cost the quorum.
+    case .noQuorum where error.outcome == .notApplied && !error.retryable: self = .unhealthy
     case .notLeader, .noQuorum: self = error.outcome == .unknown ? .timedOut : .noLeader
     case .timeout: self = .timedOut
     case .overloaded: self = .tooManyRequests

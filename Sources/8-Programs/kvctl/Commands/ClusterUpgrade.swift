@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClientProtocol
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -8,19 +9,36 @@ struct ClusterUpgrade: AsyncParsableCommand {
     discussion: """
       Run this after every member has been restarted with the new binary. Until you run it, the \
       cluster behaves like the previous version and can be rolled back. Afterwards, older \
-      binaries cannot join the cluster.
+      binaries cannot join the cluster. If a member is unreachable, the command warns, and on a \
+      terminal asks first.
 
       Examples:
         kvctl cluster upgrade
       """)
 
+  @Flag(help: "Do not ask for confirmation.") var yes = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let level = try await KeyValueClient(connection.configuration()).upgrade()
+    let client = try KeyValueClient(connection.configuration())
+    try confirm(try await client.status())
+    let level = try await client.upgrade()
     try Printer.print(
       output.format == .json
         ? #"{"level":\#(level.number)}"# : "the cluster is at feature level \(level.number)")
+  }
+
+  /// The leader remembers a member's last binary, which may have been rolled back since.
+  private func confirm(_ status: ClusterStatus) throws(CommandFailure) {
+    let unreachable = status.nodes.filter { !$0.reachable }
+    guard status.level < .newest, !unreachable.isEmpty else { return }
+    for node in unreachable {
+      Terminal.complain(
+        "warning: node \(node.id.number) is unreachable. If it returns with an older binary, it "
+          + "cannot rejoin until that is upgraded")
+    }
+    guard !yes, Terminal.canAsk else { return }
+    try Terminal.ask("Raising the feature level cannot be undone.", toType: "upgrade")
   }
 }
