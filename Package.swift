@@ -405,7 +405,7 @@ let package = Package(
       "ReplicaTests",
       of: vocabulary + [
         "ClientProtocol", "KeyValueStore", "PeerProtocol", "RaftCore", "NetworkTypes",
-        "VirtualIP", "Replica", "ClientServices",
+        "VirtualIP", "Replica", "ClientServices", "WriteAheadLog",
       ]),
     tests("NodeConfigTests", of: ["NetworkTypes", "NodeConfig"]),
     tests(

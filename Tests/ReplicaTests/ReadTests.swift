@@ -90,7 +90,7 @@ struct ReadTests {
     #expect(trio.error(leader, patient)?.code == .timeout)
   }
 
-  @Test("pitfall 21: after a restart a stale read names its index, a linearizable one waits")
+  @Test("pitfall 21: after a restart a stale read waits, and so does a linearizable one")
   func afterRestart() {
     var (trio, leader, followers) = Trio.led()
     let follower = followers[0]
@@ -101,11 +101,11 @@ struct ReadTests {
     trio.start(follower)
     let stale = trio.call(follower, .get("a", .stale))
     let fresh = trio.call(follower, .get("a"), timeout: 3000)
-    #expect(trio.reply(follower, stale)?.value == nil)
-    #expect((trio.reply(follower, stale)?.stamp.index ?? acknowledged) < acknowledged)
+    #expect(trio.reply(follower, stale) == nil)
     #expect(trio.reply(follower, fresh) == nil)
     trio.heal()
     trio.pass(.seconds(2))
+    #expect(trio.reply(follower, stale)?.stamp.index ?? .zero >= acknowledged)
     #expect(trio.reply(follower, fresh)?.value == "1")
   }
 

@@ -15,6 +15,15 @@ package protocol CallPort: AnyObject {
 
   /// Nil while the node knows none.
   var leader: NodeID? { get }
+
+  /// Whether the node's state may be older than one that it has served, as after a restart. A stale
+  /// read waits until it is not.
+  var isRewound: Bool { get }
+}
+
+extension CallPort {
+  /// For a port without a state that outlives its process.
+  package var isRewound: Bool { false }
 }
 
 /// The receiver of an answer. The port holds it until then; it may not need the answer any more.

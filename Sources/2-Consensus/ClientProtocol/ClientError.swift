@@ -67,6 +67,11 @@ public struct ClientError: Error, Hashable, Sendable {
     .stopping, "this node was removed from the cluster, or has not been added; use another node",
     outcome: .notApplied, retryable: true)
 
+  /// A restarted node cannot open a watch yet. `WatchSubscription` waits and tries again.
+  package static let rewound = ClientError(
+    .starting, "this node has restarted and is still applying its log; retry, or use another node",
+    outcome: .notApplied, retryable: true)
+
   /// Input that no retry can make valid.
   package static func badRequest(_ message: String) -> ClientError {
     ClientError(.badRequest, message, outcome: .notApplied, retryable: false)

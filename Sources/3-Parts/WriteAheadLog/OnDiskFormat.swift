@@ -8,6 +8,7 @@ internal import BinaryCodec
 /// ballot              term and vote; two copies in two sectors
 /// reserve             noise: space given back when the disk is full, so that compaction can run
 /// addresses           where members are that moved while no leader could be told; seldom there
+/// shutdown            the commit index at a clean stop; removed by the next start
 /// lock                who runs on this directory
 /// wal/<n>.log         segment n: header, then records
 /// wal/spare-<n>       a segment to come: a recycled or a zeroed file
@@ -61,6 +62,7 @@ enum OnDiskFormat {
   static let reserveFile = "reserve"
   static let addressFile = "addresses"
   static let foundingFile = "founding"
+  static let shutdownFile = "shutdown"
   static let lockFile = "lock"
   /// Made by mkfs in the root of ext2 to ext4: a mount point that holds nothing else is empty.
   static let rescueDirectory = "lost+found"

@@ -4,7 +4,8 @@ package import WriteAheadLog
 
 extension Recovered {
   /// What the disk had, in the form that consensus needs: the log after a known position.
-  package init(_ recovery: Recovery) {
+  /// - Parameter shutdown: counts only if the directory is as that stop left it.
+  package init(_ recovery: Recovery, after shutdown: CleanShutdown? = nil) {
     let snapshot: SnapshotDescriptor?
     let covered: LogPosition?
     let stateIsSound: Bool
@@ -29,5 +30,13 @@ extension Recovered {
     self.init(
       ballot: recovery.ballot, incarnation: recovery.identity.incarnation, snapshot: snapshot,
       base: base, slots: slots, stateIsSound: stateIsSound)
+    if let shutdown { adopt(shutdown) }
+  }
+
+  /// Takes the commit index of a clean stop, unless the disk or the log is another one by now.
+  package mutating func adopt(_ shutdown: CleanShutdown) {
+    guard shutdown.incarnation == incarnation, shutdown.logEnd == slots.last?.position ?? base
+    else { return }
+    commit = shutdown.commit
   }
 }

@@ -7,6 +7,7 @@ internal import PeerProtocol
 package import RaftCore
 package import RaftTypes
 internal import VirtualIP
+package import WriteAheadLog
 
 /// A whole node as a synchronous value. All inputs of an event-loop iteration go in together, and
 /// what must be done comes out.
@@ -58,7 +59,8 @@ package struct Replica: Sendable {
       since: began)
     state = ReplicaState(
       settings: settings, core: core, store: store,
-      cluster: settings.cluster ?? recovered.snapshot?.cluster, now: now)
+      cluster: settings.cluster ?? recovered.snapshot?.cluster,
+      readFloor: ReadFloor(recovered.commit, at: now), now: now)
     address.publishClaim(&state)
     if let snapshot = state.core.snapshot {
       snapshots.reachedMark(snapshot.position.index, &state)
@@ -102,11 +104,12 @@ package struct Replica: Sendable {
     next = min(next, watches.nextDeadline(after: state.now))
     next = min(next, statuses.nextDeadline, state.stopDeadline ?? .distantFuture)
     next = min(next, snapshots.nextDeadline(&state), permissions.nextDeadline)
-    next = min(next, applier.nextDeadline(after: state.now))
+    next = min(next, applier.nextDeadline(after: state.now), state.readFloorDeadline)
     return min(next, upkeep.nextDeadline(&state), services.nextDeadline(&state))
   }
 
   private mutating func passDeadlines() {
+    state.queryReadFloorIfDue()
     requests.passDeadlines(&state)
     watches.passDeadlines(&state)
     if state.now >= statuses.nextDeadline {
@@ -298,7 +301,10 @@ package struct Replica: Sendable {
       applyBacklog()
     }
     if let seldom = output.seldom { carryOutRejections(seldom) }
-    for read in output.readsReady { requests.isReady(read, &state) }
+    for read in output.readsReady {
+      state.readFloor.learn(readIndex: read.index)
+      if read.ticket != ReadFloor.ticket { requests.isReady(read, &state) }
+    }
     leaseReads += UInt64(output.leaseReads)
     if let seldom = output.seldom { carryOut(seldom) }
   }
@@ -319,7 +325,13 @@ package struct Replica: Sendable {
   }
 
   private mutating func carryOut(_ seldom: Shared<Effects.Seldom>) {
-    for refused in seldom.refusedReads { requests.wasRejected(refused, &state) }
+    for refused in seldom.refusedReads {
+      if refused.ticket == ReadFloor.ticket {
+        state.readFloor.queryFailed(retryAt: state.now + state.settings.consensus.heartbeat)
+      } else {
+        requests.wasRejected(refused, &state)
+      }
+    }
     for chunk in seldom.chunks { state.effects.snapshots.append(.store(chunk)) }
     for send in seldom.snapshotSends { state.effects.snapshots.append(.send(send)) }
     for recall in seldom.recalls { state.effects.snapshots.append(.recall(recall)) }
@@ -375,6 +387,7 @@ package struct Replica: Sendable {
 
   private mutating func install(_ snapshot: SnapshotDescriptor) {
     applier.discard()
+    state.readFloor.raise(to: state.store.appliedIndex)
     snapshots.install(snapshot, &state)
     requests.snapshotInstalled(through: snapshot.position.index, &state)
     watches.stateReplaced(&state)
@@ -450,6 +463,8 @@ extension Replica {
   package var leaderHint: LeaderHint? { state.leaderHint }
   /// Whether it was told to stop.
   package var isStopping: Bool { state.isStopping }
+  /// Whether its state may be older than one that it has served; see `ReadFloor`.
+  package var isRewound: Bool { state.isRewound }
   package var isDiskFull: Bool { state.diskIsFull }
   package var isDiskHung: Bool { state.diskIsHung }
   package var memoryIsShort: Bool { state.memoryIsShort }
@@ -495,6 +510,17 @@ extension Replica {
 
   /// What a node that has stopped writes, so that its next start need not replay the log.
   package var lastSnapshot: (SnapshotDescriptor, StoreView)? { snapshots.snapshotAtStop(state) }
+
+  /// What a node that has stopped records; nil if it does not know that its committed entries
+  /// reach as far as what it served before its last start.
+  package var cleanShutdown: CleanShutdown? {
+    guard state.isStopping, let floor = state.readFloor.index, floor <= state.core.commit else {
+      return nil
+    }
+    return CleanShutdown(
+      incarnation: state.settings.incarnation, logEnd: state.core.log.last,
+      commit: state.core.commit)
+  }
 
   /// Everything that was applied; nil if the state cannot be trusted.
   package var backup: (SnapshotDescriptor, StoreView)? {

@@ -15,6 +15,7 @@ package final class ReplicaPort: CallPort {
   package var send: (ReplicaInput) -> Void = { _ in }
   package private(set) var stamp: ReplyStamp
   package private(set) var leader: NodeID?
+  package private(set) var isRewound = true
   private var pending = TagTable<Pending>()
   private var subscribers = TagTable<any Subscriber>()
 
@@ -39,8 +40,8 @@ package final class ReplicaPort: CallPort {
   }
 
   /// Takes the replica's position after a step, before that step's responses.
-  package func update(_ stamp: ReplyStamp, leader: NodeID?) {
-    (self.stamp, self.leader) = (stamp, leader)
+  package func update(_ stamp: ReplyStamp, leader: NodeID?, isRewound: Bool) {
+    (self.stamp, self.leader, self.isRewound) = (stamp, leader, isRewound)
   }
 
   /// Delivers the response to a call.

@@ -15,6 +15,7 @@ package struct ReplicaState: Sendable {
   package internal(set) var core: RaftNode
   package internal(set) var store: Store
   var cluster: ClusterID?
+  var readFloor: ReadFloor
 
   var diskIsFull = false
   /// A write has been waiting for the disk, or for room on it, for several seconds.

@@ -71,7 +71,7 @@ where Files: Sendable {
     self.scans = scans
     barrier = ReleaseBarrier(address)
     self.log = log
-    port.update(replica.ownStamp, leader: replica.state.core.leader)
+    port.update(replica.ownStamp, leader: replica.state.core.leader, isRewound: replica.isRewound)
     port.send = { [weak self] in self?.offer($0) }
     barrier.resume = { [weak self] effects in
       self?.send(effects)
@@ -99,16 +99,15 @@ where Files: Sendable {
     inputs.reserveCapacity(arrived.count)
     let begun = BootClock.now()
     let effects = replica.step(arrived, at: begun, wallClock: BootClock.logTime())
-    let (stamp, leader) = Self.position(of: &replica)
-    port.update(stamp, leader: leader)
+    Self.publish(&replica, to: port)
     honour(effects)
     keepTime(effects.nextDeadline)
     turnTimes.record(BootClock.now().since(begun))
   }
 
   // `inout` only so that it is not copied.
-  @inline(never) private static func position(of replica: inout Replica) -> (ReplyStamp, NodeID?) {
-    (replica.ownStamp, replica.state.core.leader)
+  @inline(never) private static func publish(_ replica: inout Replica, to port: ReplicaPort) {
+    port.update(replica.ownStamp, leader: replica.state.core.leader, isRewound: replica.isRewound)
   }
 
   /// The store as it is now.

@@ -145,7 +145,12 @@ package final class EtcdServer {
 
   /// The answer to `/health`, and its HTTP status.
   package func health(withLeader: Bool) -> (Int, Bytes) {
-    let reason = withLeader && node.leader == nil ? "RAFT NO LEADER" : ""
+    var reason = ""
+    if withLeader, node.leader == nil {
+      reason = "RAFT NO LEADER"
+    } else if withLeader, services.isRewound {
+      reason = "CATCHING UP AFTER A RESTART"
+    }
     var json = JSONWriter()
     json.beginObject()
     // A text, as clients expect.

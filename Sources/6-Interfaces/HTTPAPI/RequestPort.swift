@@ -71,12 +71,16 @@ package struct NodeCondition: Hashable, Sendable {
   package let lag: Int
   /// Ready when all are passed.
   package let checks: [Check]
+  /// Whether even stale reads have to wait; `caught_up` fails then.
+  package let isRewound: Bool
 
   /// - Parameter lag: nil when the node knows no more than its status says.
   package init(
     isAlive: Bool, disk: DiskIncarnation, cluster: ClusterID?, status: NodeStatus,
-    oldestRevision: Revision = Revision(1), leader: LeaderHint?, lag: Int? = nil, checks: [Check]
+    oldestRevision: Revision = Revision(1), leader: LeaderHint?, lag: Int? = nil,
+    isRewound: Bool = false, checks: [Check]
   ) {
+    self.isRewound = isRewound
     self.lag = lag ?? status.commitIndex.distance(from: status.appliedIndex)
     self.isAlive = isAlive
     self.disk = disk

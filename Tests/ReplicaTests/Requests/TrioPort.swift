@@ -37,7 +37,7 @@ final class TrioPort: AuditSink, Authenticator {
 
   func deliverOutputs() {
     services.requiresAuthentication = replica.store.asksWhoCalls
-    port.update(replica.ownStamp, leader: replica.core.leader)
+    port.update(replica.ownStamp, leader: replica.core.leader, isRewound: replica.isRewound)
     // Smaller tags are those of calls that a test makes directly.
     for tag in cluster.trio[number].answers.keys.sorted() where tag >= 1 << 32 {
       guard let reply = cluster.trio[number].answers.removeValue(forKey: tag) else { continue }

@@ -59,6 +59,24 @@ struct WatchServiceTests {
     #expect(waiting.keys == ["a1", "a2"] && late.keys.last == "a2")
   }
 
+  @Test("a watch from now on a restarted node waits for it, and replays no old change")
+  func afterRestart() {
+    cluster.apply(.put("a1"))
+    cluster.trio.kill(cluster.follower)
+    cluster.trio.isolate(cluster.follower)
+    cluster.trio.start(cluster.follower)
+    cluster.pass(.milliseconds(10))
+    let context = cluster.context(at: cluster.follower)
+    let waiting = Consumer("a", .init(waitsForLeader: true), in: context).pull()
+    let ordinary = Consumer("a", in: context).pull()
+    cluster.pass(.seconds(4))
+    #expect(ordinary.error?.code == .noQuorum && waiting.error == nil)
+    cluster.trio.heal()
+    cluster.pass(.seconds(1))
+    cluster.apply(.put("a2"))
+    #expect(waiting.keys == ["a2"])
+  }
+
   @Test("a watch without a start revision begins although history was compacted while it waited")
   func compactedBeforeBegin() {
     let context = cluster.context(at: cluster.follower)

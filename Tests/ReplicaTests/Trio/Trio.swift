@@ -7,6 +7,7 @@ import RaftTypes
 import Replica
 import Testing
 import VirtualIP
+import WriteAheadLog
 
 /// Three replicas whose frames arrive at once, in order, unless a test cuts a path or holds a disk.
 struct Trio {
@@ -29,6 +30,7 @@ struct Trio {
     var scans: [Scan] = []
     var events: [ReplicaEvent] = []
     var hasStopped = false
+    var shutdown: CleanShutdown?
     var nextDeadline = Instant.distantFuture
     /// Why it must not go on; it is down from then on.
     var fault: ReplicaFault?
@@ -255,10 +257,20 @@ struct Trio {
     inFlight.removeAll { $0.from.number == UInt64(number) }
   }
 
+  /// A clean stop, which the next `start` knows of.
+  mutating func stop(_ number: Int) {
+    step(number, .stop)
+    while !self[number].hasStopped { pass(.milliseconds(5)) }
+    (self[number].isUp, self[number].hasStopped) = (false, false)
+    self[number].shutdown = self[number].replica.cleanShutdown
+  }
+
   mutating func start(_ number: Int, _ change: (inout ReplicaSettings) -> Void = { _ in }) {
     let storage = self[number].storage
+    var recovered = storage.recovered
+    if let shutdown = self[number].shutdown.take() { recovered.adopt(shutdown) }
     self[number].replica = Replica(
-      settings: Self.settings(UInt64(number), change), recovered: storage.recovered,
+      settings: Self.settings(UInt64(number), change), recovered: recovered,
       store: storage.store, seed: 100 + UInt64(number), at: now)
     self[number].isUp = true
     self[number].peers = nil

@@ -87,7 +87,7 @@ final class MemoryNode {
 
   // `inout` only so that it is not copied.
   @inline(never) private static func publish(_ replica: inout Replica, to port: ReplicaPort) {
-    port.update(replica.ownStamp, leader: replica.state.core.leader)
+    port.update(replica.ownStamp, leader: replica.state.core.leader, isRewound: replica.isRewound)
   }
 
   /// Everything that waits for the peers arrives there; false when nothing did.

@@ -102,9 +102,12 @@ public struct RaftNode: Hashable, Sendable {
     commit = max(recovered.snapshot?.position.index ?? .zero, recovered.base.index)
     // A lost snapshot does not count beyond the end of the log.
     if !recovered.stateIsSound { commit = min(commit, log.last.index) }
-    chosen = commit
     handedOut = commit
     applied = commit
+    if recovered.stateIsSound, let recorded = recovered.commit {
+      commit = max(commit, min(recorded, log.last.index))
+    }
+    chosen = commit
     logTime = recovered.logTime
     dice = Dice(seed: seed)
     // An answer to a question of an earlier process must not match one of this process (pitfall

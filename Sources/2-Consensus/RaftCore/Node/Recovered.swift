@@ -12,6 +12,9 @@ public struct Recovered: Hashable, Sendable {
   /// False: the snapshot before the log is damaged, and so there is no state. `snapshot` is nil
   /// then, or known by its descriptor alone.
   public var stateIsSound: Bool
+  /// The commit index, if the node recorded it together with this log. Entries up to here are
+  /// applied without waiting for a leader.
+  public var commit: LogIndex?
 
   public init(
     ballot: Ballot, incarnation: DiskIncarnation, snapshot: SnapshotDescriptor?,

@@ -75,11 +75,15 @@ extension Services {
       guard case .failure(let denial) = result, denial.isDenial, attempts > 1 else {
         return completion(result)
       }
-      self.synchronize { synchronized in
+      // The user may be in the log that a restarted node is still applying.
+      let wasRewound = self.isRewound
+      self.synchronize(wasRewound ? .stale : .linearizable) { synchronized in
         if case .failure(let error) = synchronized {
           return completion(.failure(.cannotVerify(because: error)))
         }
-        guard authenticator.generation != generation else { return completion(result) }
+        guard wasRewound || authenticator.generation != generation else {
+          return completion(result)
+        }
         self.verify(with: authenticator, attempts: attempts - 1, check, completion: completion)
       }
     }

@@ -49,16 +49,22 @@ package final class Services {
     port.submit(call, from: inspector, tag: 0)
   }
 
+  /// See `CallPort`.
+  package var isRewound: Bool { port.isRewound }
+
   /// Calls `completion` once this node has applied all that was committed before this call.
+  /// - Parameter consistency: `.stale` waits only until the node is not rewound, which needs no
+  ///   leader after a clean stop.
   package func synchronize(
-    timeout: TimeSpan? = nil, _ completion: @escaping (Result<ReplyStamp, ClientError>) -> Void
+    _ consistency: Consistency = .linearizable, timeout: TimeSpan? = nil,
+    _ completion: @escaping (Result<ReplyStamp, ClientError>) -> Void
   ) {
     let handler = ReplyHandler { reply in
       if case .failed(let error) = reply.body { return completion(.failure(error)) }
       completion(.success(reply.stamp))
     }
     submit(
-      .examine(.keys([]), .linearizable), as: .cluster,
+      .examine(.keys([]), consistency), as: .cluster,
       timeout: timeout ?? Limits.synchronizeTimeout, minIndex: nil, to: handler, tag: 0)
   }
 

@@ -78,9 +78,11 @@ package final class WatchSubscription: Subscriber {
       first > context.stamp.revision.next
     else { return subscribe() }
     // This node may only be lagging.
-    synchronize { result in
+    let wasRewound = context.services.isRewound
+    synchronize(wasRewound ? .stale : .linearizable) { result in
       switch result {
       case .failure(let error): self.finish(error)
+      case .success where wasRewound: self.open()
       case .success(let stamp) where first > stamp.revision.next:
         self.finish(ClientError(.futureRevision(current: stamp.revision)))
       case .success: self.subscribe()
@@ -95,8 +97,10 @@ package final class WatchSubscription: Subscriber {
     subscription.next()
   }
 
-  private func synchronize(_ completion: @escaping Completion<ReplyStamp>) {
-    context.services.synchronize { if !self.context.isEnded { completion($0) } }
+  private func synchronize(
+    _ consistency: Consistency, _ completion: @escaping Completion<ReplyStamp>
+  ) {
+    context.services.synchronize(consistency) { if !self.context.isEnded { completion($0) } }
   }
 
   /// See `Subscriber`.
@@ -110,18 +114,22 @@ package final class WatchSubscription: Subscriber {
       let consumer = consumer.take()
       if case .awaitChange = call.request { context.end() }
       consumer?(news)
-    case .end(let error?) where error.isDenial && !isSettled:
-      // The permission may be one that this node has yet to apply.
-      subscription.take()?.cancel()
-      synchronize { result in
-        if case .failure(let cause) = result {
-          guard self.call.waitsForLeader else { return self.finish(cause) }
-          return self.context.schedule(after: Limits.retryDelay, self.subscribe)
-        }
-        self.isSettled = true
-        self.subscribe()
-      }
+    case .end(.rewound?): resubscribe(after: .stale)
+    // The permission may be one that this node has yet to apply.
+    case .end(let error?) where error.isDenial && !isSettled: resubscribe(after: .linearizable)
     case .end(let error): finish(error)
+    }
+  }
+
+  private func resubscribe(after consistency: Consistency) {
+    subscription.take()?.cancel()
+    synchronize(consistency) { result in
+      if case .failure(let cause) = result {
+        guard self.call.waitsForLeader, cause != .notMember else { return self.finish(cause) }
+        return self.context.schedule(after: Limits.retryDelay, self.subscribe)
+      }
+      if consistency == .linearizable { self.isSettled = true }
+      self.subscribe()
     }
   }
 

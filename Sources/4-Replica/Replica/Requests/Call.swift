@@ -84,6 +84,16 @@ struct Call: Sendable {
     return command.stamp == nil && command.lock == nil
   }
 
+  var isStaleRead: Bool {
+    switch call.request {
+    case .read(_, let consistency), .examine(_, let consistency): consistency == .stale
+    case .write: readOnly != nil && call.transactionConsistency == .stale
+    case .raiseLevel, .transferLeadership, .takeSnapshot, .clusterStatus, .membership, .watch,
+      .awaitChange, .services, .changeMembership:
+      false
+    }
+  }
+
   var awaitedSnapshot: LogIndex? { if case .snapshotting(let index) = stage { index } else { nil } }
 
   /// `body`, without a promise that an earlier attempt may have broken.

@@ -208,8 +208,9 @@ struct Requests: Sendable {
     guard node.core.stateIsSound else { return fail(ticket, .corruptState, &node) }
     if consistency == .stale {
       guard !node.isCutOff else { return fail(ticket, .cutOff, &node) }
-      guard call.mayLackPermission(&node) else {
-        return isReady(ReadReady(ticket: ticket, index: .zero), &node)
+      // Otherwise it is served like a linearizable read.
+      if let floor = node.readFloor.index, node.isRewound || !call.mayLackPermission(&node) {
+        return isReady(ReadReady(ticket: ticket, index: floor), &node)
       }
     }
     guard node.core.leader != nil else { return enqueue(ticket, &node) }
@@ -457,8 +458,13 @@ struct Requests: Sendable {
   }
 
   mutating func fail(_ ticket: Ticket, _ error: ClientError, _ node: inout ReplicaState) {
-    let isRemoved = error.code == .noQuorum && error.outcome == .notApplied && node.isRemoved
-    finish(ticket, .failed(isRemoved ? .notMember : error), &node)
+    var error = error
+    if error.code == .noQuorum, error.outcome == .notApplied, node.isRemoved {
+      error = .notMember
+    } else if error == .noQuorum, node.readFloor.index == nil, calls[ticket]?.isStaleRead == true {
+      error = .rewoundWithoutLeader
+    }
+    finish(ticket, .failed(error), &node)
   }
 
   mutating func finish(_ ticket: Ticket, _ body: ClientReply.Body, _ node: inout ReplicaState) {

@@ -59,6 +59,7 @@ struct Watches: Sendable {
       .membership, .raiseLevel, .examine, .services:
       return end(tag, .badRequest("this request type cannot be streamed"), &node)
     }
+    guard !node.isRewound else { return end(tag, node.isRemoved ? .notMember : .rewound, &node) }
     if let denial = node.store.refusal(of: call.request, by: call.caller) {
       return end(tag, ClientError(denial), &node)
     }
@@ -280,7 +281,7 @@ struct Watches: Sendable {
         continue
       }
       // Only a waiting watch has been sent everything.
-      if watch.stage == .waiting, watch.hasBegun, table.seen == node.store.revision {
+      if isCaughtUp(watch, &node) {
         table.skip(tag)
         send(.progress(node.store.revision), to: tag, &node)
       }
@@ -288,11 +289,16 @@ struct Watches: Sendable {
     }
   }
 
+  private func isCaughtUp(_ watch: Watch, _ node: inout ReplicaState) -> Bool {
+    watch.stage == .waiting && watch.hasBegun && table.seen == node.store.revision
+      && !node.isRewound
+  }
+
   /// Ends a wait for one change. Its client goes on from the response's revision, which therefore
   /// must not include changes that it has yet to be sent.
   private mutating func expire(_ watch: Watch, _ tag: UInt64, _ node: inout ReplicaState) {
-    let isCaughtUp = watch.stage == .waiting && watch.hasBegun && table.seen == node.store.revision
-    let revision = min(node.store.revision, isCaughtUp ? table.seen : watch.position.revision)
+    let known = isCaughtUp(watch, &node) ? table.seen : watch.position.revision
+    let revision = node.isRewound ? known : min(node.store.revision, known)
     let stamp = ReplyStamp(
       node: node.settings.id, term: node.core.term, index: node.store.appliedIndex,
       revision: revision)

@@ -22,6 +22,16 @@ struct Method: Sendable {
   let isLongLived: Bool
   let begin: @Sendable (CallContext, any CallOutput) -> any CallHandler
 
+  /// Whether it responds from the node's state without a read, which would wait by itself while a
+  /// restarted node catches up.
+  private(set) var readsStateDirectly = false
+
+  func readingStateDirectly() -> Method {
+    var method = self
+    method.readsStateDirectly = true
+    return method
+  }
+
   /// Whether one response ends it.
   var answersOnce: Bool { kind == .unary }
 

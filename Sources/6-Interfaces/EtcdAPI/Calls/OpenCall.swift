@@ -27,6 +27,20 @@ final class OpenCall: CallOutput {
     self.output = output
     self.statistics = statistics
     statistics.start()
+    guard method.readsStateDirectly, server.services.isRewound else {
+      authenticate(credential, on: server, timeout: timeout)
+      return
+    }
+    server.services.synchronize(.stale, timeout: timeout.map { min($0, Limits.timeout) }) {
+      result in
+      guard self.output != nil else { return }
+      if case .failure(let error) = result { return self.end(Status(error)) }
+      self.authenticate(credential, on: server, timeout: timeout)
+    }
+  }
+
+  private func authenticate(_ credential: Credential?, on server: EtcdServer, timeout: TimeSpan?) {
+    let method = method
     let isWanted = { self.output != nil }
     server.services.authenticate(
       credential, as: method.access, action: method.path, isWanted: isWanted

@@ -1,7 +1,8 @@
 internal import BinaryCodec
 internal import ClientServices
 
-/// `grpc.health.v1.Health`. The node is serving while it knows a leader.
+/// `grpc.health.v1.Health`. The node is serving while it knows a leader, once it has caught up
+/// after its start.
 enum HealthService {
   private enum State: UInt64 {
     case serving = 1, notServing, unknownService
@@ -24,7 +25,8 @@ enum HealthService {
     func state(_ context: CallContext) -> State {
       guard service.isEmpty || context.server.statistics.contains(where: { $0.service == service })
       else { return .unknownService }
-      return context.node.leader == nil ? .notServing : .serving
+      return context.node.leader == nil || context.server.services.isRewound
+        ? .notServing : .serving
     }
   }
 

@@ -22,23 +22,28 @@ extension Methods {
   static let maintenance = [
     Method(
       "/etcdserverpb.Maintenance/Status", at: "/maintenance/status", answers: .statusResponse,
-      unary: MaintenanceService.status),
+      unary: MaintenanceService.status
+    ).readingStateDirectly(),
     Method(
       "/etcdserverpb.Maintenance/Alarm", at: "/maintenance/alarm", takes: .alarmRequest,
       answers: .alarmResponse,
-      unary: MaintenanceService.alarm),
+      unary: MaintenanceService.alarm
+    ).readingStateDirectly(),
     Method(
       "/etcdserverpb.Maintenance/Defragment", at: "/maintenance/defragment", for: .root,
       unary: MaintenanceService.defragment),
     Method(
       "/etcdserverpb.Maintenance/Hash", at: "/maintenance/hash", answers: .hashResponse,
-      for: .root, unary: MaintenanceService.hash),
+      for: .root, unary: MaintenanceService.hash
+    ).readingStateDirectly(),
     Method(
       "/etcdserverpb.Maintenance/HashKV", at: "/maintenance/hashkv", takes: .hashKVRequest,
-      answers: .hashKVResponse, for: .root, unary: MaintenanceService.hashKV),
+      answers: .hashKVResponse, for: .root, unary: MaintenanceService.hashKV
+    ).readingStateDirectly(),
     Method(
       "/etcdserverpb.Maintenance/Snapshot", at: "/maintenance/snapshot",
-      answers: .snapshotResponse, for: .root, responses: SnapshotTransfer.begin),
+      answers: .snapshotResponse, for: .root, responses: SnapshotTransfer.begin
+    ).readingStateDirectly(),
     Method(
       "/etcdserverpb.Maintenance/MoveLeader", at: "/maintenance/transfer-leadership",
       takes: .moveLeaderRequest, unary: MaintenanceService.moveLeader),

@@ -90,7 +90,8 @@ extension NodeCondition {
     let names: [String]
     switch name {
     case "non_learner": return [Check(name: name, isPassed: status.standing == .voter)]
-    case "data_corruption", "serializable_read": names = ["state"]
+    case "data_corruption": names = ["state"]
+    case "serializable_read": names = isRewound ? ["caught_up", "state"] : ["state"]
     case "linearizable_read": names = ["leader", "caught_up", "state"]
     case _: return checks.filter { $0.name == name }
     }

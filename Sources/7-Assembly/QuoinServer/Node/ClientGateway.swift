@@ -73,6 +73,8 @@ final class ClientGateway: RequestPort {
         "\(lag) committed entries are not applied yet"
       } else if hasLeader, !replica.hasAppliedInTerm {
         "this node has not yet applied a log entry from the current leader"
+      } else if replica.isRewound {
+        "this node has not yet confirmed that its state is as new as before it was started"
       } else {
         ""
       }
@@ -81,7 +83,7 @@ final class ClientGateway: RequestPort {
       cluster: replica.state.settings.cluster,
       status: status, oldestRevision: replica.state.store.oldestRevision,
       leader: replica.leaderHint,
-      lag: lag,
+      lag: lag, isRewound: replica.isRewound,
       checks: [
         membership(of: replica),
         .init(

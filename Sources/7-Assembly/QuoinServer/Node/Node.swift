@@ -32,6 +32,7 @@ final class Node: RunningNode {
   private let storage: StorageWorker<PosixFileSystem>
   private let snapshots: SnapshotWorkers<PosixFileSystem>
   private let scans: ScanWorker
+  private let files: PosixFileSystem
   private let ended: EventLoopPromise<NodeEnding>
   private let damaged: [LogPosition]
   private var memory: MemoryWatch
@@ -50,6 +51,7 @@ final class Node: RunningNode {
     self.log = log
     self.ended = ended
     self.security = security
+    files = disk.files
     damaged = disk.recovery.damaged
     memory = MemoryWatch(configuration.memory, all: Memory.all)
     let identity = disk.recovery.identity
@@ -91,7 +93,8 @@ final class Node: RunningNode {
     replica = ReplicaLoop(
       eventLoop: loop,
       replica: Replica(
-        settings: settings, recovered: Recovered(disk.recovery), store: disk.store,
+        settings: settings, recovered: Recovered(disk.recovery, after: disk.shutdown),
+        store: disk.store,
         seed: random.next(), at: BootClock.now(),
         since: disk.began),
       port: port, links: hub, storage: storage, snapshots: snapshots, scans: scans,
@@ -208,11 +211,17 @@ final class Node: RunningNode {
       // because a snapshot must not be ahead of it.
       let written = self.loop.makePromise(of: Void.self)
       let last = self.replica.replica.lastSnapshot
-      let snapshots = self.snapshots
+      let shutdown = self.replica.replica.cleanShutdown
+      let (snapshots, files, log) = (self.snapshots, self.files, self.log)
       self.gateway.port.abandonAll()
       self.scans.stop()
       self.audit?.stop()
-      self.storage.stop { snapshots.stop(writing: last) { written.succeed() } }
+      self.storage.stop {
+        do { try shutdown?.write(to: files) } catch {
+          log.warning("could not record the clean stop, so the next start needs a leader: \(error)")
+        }
+        snapshots.stop(writing: last) { written.succeed() }
+      }
       return written.futureResult.flatMap { backedUp }
     }.nonisolated()
   }

@@ -265,9 +265,12 @@ final class NodeService: Sendable {
         try recovery.snapshot.map { snapshot in
           try StartFault.naming("the snapshot \(snapshot.path)") { try state?.get() }
         } ?? nil
+      let shutdown = try CleanShutdown.take(from: files)
+      // The original may have run again after the copy was made.
+      let isCopy = self.state.withLockedValue { $0.lock?.isCopied == true }
       return RecoveredDisk(
         files: files, log: wal, recovery: recovery, store: store ?? Store(), began: began,
-        moved: try MovedMembers.read(files))
+        moved: try MovedMembers.read(files), shutdown: isCopy ? nil : shutdown)
     }
   }
 }
@@ -310,4 +313,6 @@ struct RecoveredDisk: @unchecked Sendable {
   let began: Instant
   /// Nil: the members are where the membership says.
   let moved: MovedMembers?
+  /// Nil unless the last stop was clean.
+  let shutdown: CleanShutdown?
 }

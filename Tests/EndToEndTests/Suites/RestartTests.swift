@@ -1,0 +1,66 @@
+import ClientProtocol
+import KeyValueClient
+import Testing
+
+extension EndToEnd {
+  @Suite("A restarted node never goes back in time")
+  struct RestartTests {
+    private static func post(_ path: String, _ body: String, to cluster: Cluster) throws -> String {
+      let connection = try RawConnection(cluster.endpoint(1))
+      try connection.send(
+        "POST \(path) HTTP/1.1\r\nHost: localhost\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
+          + body)
+      return try connection.reply()?.text ?? ""
+    }
+
+    /// What node 1 says to each way of asking for its own state, the key `k` at revision 2.
+    private static func responses(of cluster: Cluster) async throws -> [String] {
+      let node = ["--endpoints", cluster.endpoint(1).description, "--timeout", "3s"]
+      let stale = try await cluster.kvctl(["get", "k", "--stale", "-o", "json"] + node)
+      return [
+        stale.output + stale.errors,
+        try post("/v3/kv/range", #"{"key":"aw==","serializable":true}"#, to: cluster),
+        try post("/v3/maintenance/status", "{}", to: cluster),
+        try post("/v3/maintenance/hashkv", "{}", to: cluster),
+      ]
+    }
+
+    private static func startAlone(in cluster: Cluster) async throws {
+      try cluster.start(1)
+      _ = try await eventually("node 1 listens") {
+        (try? RawConnection(cluster.endpoint(1))) != nil ? true : nil
+      }
+    }
+
+    private static func isCurrent(_ response: String) -> Bool {
+      response.contains(#""revision":2"#) || response.contains(#""revision":"2""#)
+    }
+
+    @Test("alone, it serves everything after a clean stop, and nothing after a crash")
+    func alone() async throws {
+      try await Cluster.use { cluster in
+        for value in ["old", "new"] { try await cluster.client.put("k", value) }
+        try await cluster.converges()
+        for id in cluster.ids { _ = try await cluster.stop(id) }
+        try await Self.startAlone(in: cluster)
+        for response in try await Self.responses(of: cluster) {
+          #expect(Self.isCurrent(response), "\(response)")
+        }
+        try cluster.kill(1)
+        try await Self.startAlone(in: cluster)
+        for response in try await Self.responses(of: cluster) {
+          #expect(response.contains("no leader"), "\(response)")
+          #expect(!response.contains(#""revision""#), "\(response)")
+        }
+        let probe = try RawConnection(cluster.endpoint(1))
+        try probe.send("GET /readyz/serializable_read HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        #expect(try probe.reply()?.status == 503)
+        try cluster.start(2)
+        _ = try await cluster.serves()
+        for response in try await Self.responses(of: cluster) {
+          #expect(Self.isCurrent(response), "\(response)")
+        }
+      }
+    }
+  }
+}
