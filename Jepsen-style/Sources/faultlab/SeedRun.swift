@@ -108,6 +108,11 @@ final class SeedRun: Sendable {
         \(total.raised) clusters were raised to a newer level
         \(total.leasesEnded) leases ended, \(total.locks) locks granted; \(total.revisionsWatched) \
         revisions told to watches, which went on at another node \(total.watchesResumed) times
+        \(total.staleReads) stale reads after a start, \(total.staleReadsWithoutLeader) of them \
+        without a leader; \(total.changesWithFailedNodes) changes of voters beside a failed node, \
+        \(total.demotionsRejected) rejected demotions
+        \(total.leaderBatches) batches of several leaders sent to observers; \
+        \(total.movesInterrupted) moves of service addresses interrupted by a change of leader
         faults: \(Self.list(total.faults))
         never injected: \(Self.names(total.faults.missing))
         """

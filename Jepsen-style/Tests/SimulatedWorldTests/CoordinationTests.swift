@@ -38,4 +38,19 @@ struct CoordinationTests {
     #expect(tally.leasesEnded > 0 && tally.locks > 0)
     #expect(tally.serviceLocks > 0 && tally.sessionUses > 0 && tally.leadersObserved > 0)
   }
+
+  // Some mutants are killed only in these situations, so the seeds must keep reaching them.
+  @Test("faulty runs reach the situations that random faults alone rarely produce", .optimized)
+  func coverage() throws {
+    var tally = Tally()
+    for seed in 1...100 as ClosedRange<UInt64> {
+      let report = Simulation(seed: seed, nodes: 3, profile: .members).run()
+      #expect(report.violation == nil, "\(seed)")
+      tally += report.tally
+    }
+    #expect(tally.leaderBatches > 0)
+    #expect(tally.movesInterrupted > 0)
+    #expect(tally.staleReadsWithoutLeader > 0 && tally.staleReads > tally.staleReadsWithoutLeader)
+    #expect(tally.changesWithFailedNodes > 0 && tally.demotionsRejected > 0)
+  }
 }

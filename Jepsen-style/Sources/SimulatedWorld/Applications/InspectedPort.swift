@@ -13,6 +13,7 @@ final class InspectedPort: CallPort {
 
   var stamp: ReplyStamp { port.stamp }
   var leader: NodeID? { port.leader }
+  var isRewound: Bool { port.isRewound }
 
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
     guard let world else { return }
@@ -57,6 +58,7 @@ private final class Inspection: ReplyReceiver {
     }
     try world.oracle.answered(reply.stamp)
     if case .write = call.request { return }
+    if case .examine(_, .stale) = call.request { return }
     guard reply.stamp.index >= acknowledged else {
       throw Violation(
         "services: \(reply.stamp.node) reads at \(reply.stamp.index) < \(acknowledged)")

@@ -128,7 +128,11 @@ extension World {
     case .observe(let name, let waitsForLeader):
       let observer = ElectionObserver(
         LockQueue(name, scope: .direct), .init(waitsForLeader: waitsForLeader), in: context)
-      observe(name, with: observer, after: nil, maySkip: waitsForLeader, finish)
+      // Only a client that reads slowly is sent several changes at once.
+      let pause = [.zero, .milliseconds(300), .seconds(1)].pick(&clientDice) as TimeSpan
+      observe(name, with: observer, after: nil, maySkip: waitsForLeader, finish) {
+        context.schedule(after: pause, $0)
+      }
     case .createSession(let value, let timeToLive):
       // Eight bytes, so that the name is not taken for the value of a write.
       sessions.create(
@@ -202,7 +206,8 @@ extension World {
   /// An observer reports the true leader at each revision that it names, and every change of it.
   private func observe(
     _ name: Bytes, with observer: ElectionObserver, after previous: ElectionObserver.Change?,
-    maySkip: Bool, _ finish: @escaping (ClientError?) -> Void
+    maySkip: Bool, _ finish: @escaping (ClientError?) -> Void,
+    pause: @escaping (@escaping () -> Void) -> Void
   ) {
     let range = KeyRange.prefix(name + "/".utf8)
     observer.next { [unowned self] event in
@@ -227,7 +232,10 @@ extension World {
         previous = change
         tally.leadersObserved += 1
       }
-      observe(name, with: observer, after: previous, maySkip: maySkip, finish)
+      if changes.count > 1 { tally.leaderBatches += 1 }
+      pause { [unowned self, previous] in
+        observe(name, with: observer, after: previous, maySkip: maySkip, finish, pause: pause)
+      }
     }
   }
 

@@ -27,6 +27,7 @@ struct NodeView {
   let isFaulty: Bool
   /// Whether its state can be trusted; without that it waits for another's.
   let isSound: Bool
+  let isRewound: Bool
   /// Reads that a lease answered in this life.
   let leaseReads: UInt64
   private let handedOut: LogIndex
@@ -60,6 +61,7 @@ struct NodeView {
     leaseFrom = replica.state.core.leaseFrom
     leaseReads = replica.leaseReads
     isFaulty = !replica.state.core.log.faulty.isEmpty
+    isRewound = replica.isRewound
     isSound = replica.state.core.stateIsSound
   }
 

@@ -21,9 +21,36 @@ extension World {
     {
       throw Violation("\(node.id) follows \(now.index) before \(before.index) is committed")
     }
+    if let before, old.isLeader, view.term == old.term,
+      now.membership.voters != before.membership.voters
+    {
+      try checkLiveMajority(of: now.membership, appendedBy: node)
+    }
     let known = before.map { $0.index == now.index ? [now] : [$0, now] } ?? [now]
     if !old.isLeader || view.term > old.term { try checkElected(node, view.term, by: known) }
     if view.commit > old.commit { try checkStands(node, old, view, under: known) }
+  }
+
+  /// A voter may fail at any moment after it has answered the leader. But one that has been silent
+  /// since the operator asked, or for longer than an election timeout, cannot have answered.
+  private func checkLiveMajority(
+    of membership: Membership, appendedBy leader: SimulatedNode
+  ) throws(Violation) {
+    let dismissed = membership.outgoing?.first {
+      !membership.voters.contains($0) && membership.members[$0]?.prospect != .promotion
+    }
+    let asked = dismissed.flatMap { id in wishes.first { $0.dismissed == id }?.asked }
+    let failed = membership.voters.filter { voter in
+      guard let since = node(voter).silentSince else { return false }
+      // The leader's clock may be slow.
+      return since + settings.electionMost * 11 / 10 < now || since < asked ?? since
+    }
+    if nodes.contains(where: { $0.silentSince != nil }) { tally.changesWithFailedNodes += 1 }
+    guard membership.voters.count - failed.count < Quorum.size(of: membership.voters.count) else {
+      return
+    }
+    throw Violation(
+      "live majority: \(leader.id) appends the voters \(membership.voters), and \(failed) are down")
   }
 
   // A joint configuration elects by both of its halves (§6).

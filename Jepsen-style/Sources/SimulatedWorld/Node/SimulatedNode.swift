@@ -40,6 +40,10 @@ final class SimulatedNode {
   var hearing = Hearing()
   /// How it named the calls that it forwarded, and in which life.
   var forwarded: [UInt64: Int] = [:]
+  /// The newest state that it has offered to clients, over all process runs and disks.
+  var served = LogIndex.zero
+  /// Since when it has been dead or frozen.
+  var silentSince: Instant?
   /// It stays dead.
   var isGone = false
   /// How it will die when storage is next in the middle of something.
@@ -146,6 +150,8 @@ final class NodeProcess {
   var damagedSnapshots: [LogIndex] = []
   /// Whom its connections may lead to, as the replica last said.
   var peers: PeerSet?
+  /// `SimulatedNode.served` at the start of this process.
+  var servedBeforeStart = LogIndex.zero
   /// Since when its memory is used up.
   var shortSince: Instant?
   /// What others denied to it, and what of its log is void therefore.

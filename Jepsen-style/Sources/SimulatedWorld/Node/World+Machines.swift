@@ -20,14 +20,22 @@ extension World {
     node.pausedUntil = nil
     node.backlog = []
     guard let (log, recovery, store) = try recover(node) else { return }
+    let shutdown: CleanShutdown?
+    do throws(LogFault) { shutdown = try CleanShutdown.take(from: node.disk) } catch {
+      throw Violation("\(node.id) cannot remove the record of its clean stop: \(error)")
+    }
     let process = NodeProcess(
       Replica(
-        settings: replicaSettings(node), recovered: Recovered(recovery), store: store,
+        settings: replicaSettings(node), recovered: Recovered(recovery, after: shutdown),
+        store: store,
         seed: diskDice.next(), at: node.clock.local(now)),
       StorageUnit(log, ballot: node.ballot, durable: DurableLog(recovery)),
       SnapshotUnit(node.disk, chunkBytes: swarm.chunkBytes), NodeServices(of: node, in: self))
     process.damagedSnapshots = recovery.damaged.map(\.index)
+    process.servedBeforeStart = node.served
     node.process = process
+    node.silentSince = nil
+    scheduleStaleReads(afterStartOf: node)
     note("\(node.id)", "starts: \(node.ballot), log \(log.last), \(recovery.notes)")
     for peer in nodes where peer !== node { redial(node.place, peer.place) }
     keepBackup(of: node)
@@ -158,6 +166,7 @@ extension World {
   func bury(_ node: SimulatedNode, _ death: Death = .process) {
     node.lastConfiguration = node.process.flatMap(Configuration.init) ?? node.lastConfiguration
     node.process = nil
+    node.silentSince = node.silentSince ?? now
     node.life += 1
     node.pausedUntil = nil
     node.backlog = []
@@ -175,6 +184,8 @@ extension World {
     note("\(node.id)", "has stopped")
     if let process = node.process {
       finishStorage(node, process)
+      // Without the record, the next start is like one after a crash.
+      try? process.replica.cleanShutdown?.write(to: node.disk)
       if let (snapshot, view) = process.replica.lastSnapshot {
         writeLast(snapshot, view, on: node)
       }
@@ -203,6 +214,7 @@ extension World {
   func resume(_ node: SimulatedNode) {
     guard let until = node.pausedUntil, until <= now else { return }
     note("\(node.id)", "thaws")
+    node.silentSince = nil
     node.pausedUntil = nil
     let missed = node.backlog
     node.backlog = []

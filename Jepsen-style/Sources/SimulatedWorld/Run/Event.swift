@@ -58,6 +58,8 @@ enum Event {
   case reply(client: Int, attempt: UInt64, from: Int, ClientReply?)
   /// The client waits no longer, or its connection broke.
   case silence(client: Int, attempt: UInt64)
+  /// A client asks this node for what its own state holds.
+  case staleRead(Int)
   /// A client that watches leaves the node that it follows, and goes on at another.
   case watcherMoves(Int, connection: UInt64)
   /// It has taken what it heard, and wants more.
@@ -110,6 +112,7 @@ enum Event {
     case .applicationRequest: 35
     case .hookEnds: 36
     case .hookWakes: 37
+    case .staleRead: 38
     }
   }
 
@@ -122,7 +125,8 @@ enum Event {
       .memoryReturns(let place, _), .request(_, _, let place, _), .watcherAsks(let place, _),
       .lastWill(_, let place, _, _), .serviceHappens(let place, _, _, _),
       .holdReleased(_, let place, _, _), .hangUp(let place, _), .serviceTimer(let place, _, _),
-      .applicationRequest(_, _, let place, _), .hookEnds(let place, _, _), .hookWakes(let place, _):
+      .applicationRequest(_, _, let place, _), .hookEnds(let place, _, _), .hookWakes(let place, _),
+      .staleRead(let place):
       place
     case .linkBreaks, .dial, .unclog, .start, .freeze, .resume, .spaceReturns, .honesty, .fault,
       .upgrade, .watcherMoves, .watcherHears, .clientWakes, .reply, .silence, .addressOpens,

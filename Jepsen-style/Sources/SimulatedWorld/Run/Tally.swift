@@ -52,6 +52,17 @@ public struct Tally: Hashable, Sendable, Codable {
   public var serviceLocks = 0
   public var sessionUses = 0
   public var leadersObserved = 0
+  /// Times that an observer was sent several changes of leader at once.
+  public var leaderBatches = 0
+  /// Stale reads that restarted nodes served, and those among them that needed no leader.
+  public var staleReads = 0
+  public var staleReadsWithoutLeader = 0
+  /// Voter sets that were appended while a node was dead or frozen.
+  public var changesWithFailedNodes = 0
+  /// Demotions that did not happen because no voter could be spared.
+  public var demotionsRejected = 0
+  /// Moves of a service address that one leader began and another had to finish.
+  public var movesInterrupted = 0
   /// Virtual time, in nanoseconds.
   public var simulated: UInt64 = 0
 
@@ -94,6 +105,12 @@ public struct Tally: Hashable, Sendable, Codable {
     a.serviceLocks += b.serviceLocks
     a.sessionUses += b.sessionUses
     a.leadersObserved += b.leadersObserved
+    a.leaderBatches += b.leaderBatches
+    a.staleReads += b.staleReads
+    a.staleReadsWithoutLeader += b.staleReadsWithoutLeader
+    a.changesWithFailedNodes += b.changesWithFailedNodes
+    a.demotionsRejected += b.demotionsRejected
+    a.movesInterrupted += b.movesInterrupted
     a.simulated += b.simulated
   }
 }

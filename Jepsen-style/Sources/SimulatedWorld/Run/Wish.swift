@@ -17,11 +17,13 @@ struct Wish {
   let tag: UInt64
   /// The voter that it would take away.
   let dismissed: NodeID?
+  let asked: Instant
   private(set) var until: Instant
 
   /// - Parameter number: tells it from the world's other ones.
   init(_ change: MembershipChange, number: Int, at now: Instant) {
     tag = Self.firstTag + UInt64(number)
+    asked = now
     until = now + .milliseconds(UInt64(Self.timeout)) + Self.clog
     dismissed =
       switch change {

@@ -116,6 +116,7 @@ extension World {
   func freeze(_ node: SimulatedNode, _ span: TimeSpan) -> Bool {
     guard node.isUp, node.pausedUntil == nil else { return false }
     node.pausedUntil = now + span
+    node.silentSince = now
     schedule(.resume(node.place), in: span)
     return true
   }

@@ -1,6 +1,7 @@
 internal import ClientProtocol
 internal import Determinism
 internal import Faults
+internal import RaftCore
 internal import RaftTypes
 
 // One leader stays in office, and every voter that can be reached has to catch up with it. An
@@ -98,8 +99,26 @@ extension World {
         "status: \(asked.id) said that \(status.canLose) more may fail; without "
           + "\(lost.map(\.id)) nothing is written" + portraits)
     }
+    if diskDice.chance(1, in: 2) { try demoteLiveVoter(probe) }
     for node in lost { node.isGone = false }
     try heal(nodes)
+  }
+
+  /// No voter can be spared any more, and an operator takes one away all the same. Whether the
+  /// cluster accepts that or not, it must go on.
+  private func demoteLiveVoter(_ probe: Int) throws(Violation) {
+    guard let leader, let voters = membership?.voters.filter({ node($0).isUp }), !voters.isEmpty
+    else { return }
+    let victim = voters.pick(&diskDice)
+    wish(.demote(victim), of: leader)
+    try run(until: now + settings.electionMost * 2)
+    if membership?.isVoter(victim) == true { tally.demotionsRejected += 1 }
+    let goesOn = try succeeds(among: nodes.filter(\.isUp)) { (some, end) throws(Violation) in
+      try self.write(probe, end, some)
+    }
+    guard goesOn else {
+      throw Violation("membership: nothing is written after demoting \(victim)" + portraits)
+    }
   }
 
   private var isChangingMembers: Bool {

@@ -44,11 +44,8 @@ extension World {
       return self.isAddressSettled
     }
     try healServices()
-    try demand("a service address has no holder", of: &quorum) { (_, end) throws(Violation) in
-      try self.run(until: end + Self.linger) { self.areServicesSettled }
-      if !self.areServicesSettled { self.noteServices() }
-      return self.areServicesSettled
-    }
+    try demandServices(of: &quorum)
+    if try interruptMove() { try demandServices(of: &quorum) }
     try checkServicesStay()
     watchMembers()
     try demand("a watch is not told everything", of: &quorum) { (_, end) throws(Violation) in
@@ -64,6 +61,14 @@ extension World {
     try outliveLeases()
     try readEverything(probe, quorum)
     try judge()
+  }
+
+  private func demandServices(of quorum: inout [SimulatedNode]) throws(Violation) {
+    try demand("a service address has no holder", of: &quorum) { (_, end) throws(Violation) in
+      try self.run(until: end + Self.linger) { self.areServicesSettled }
+      if !self.areServicesSettled { self.noteServices() }
+      return self.areServicesSettled
+    }
   }
 
   /// A client that asks whom it is told to ask.

@@ -84,8 +84,11 @@ extension World {
       try checkName(node, outbound.frame)
       send(outbound, from: node)
     }
+    try checkNoRewind(node, process, effects)
     let services = process.services
-    services.port.update(Self.stamp(of: &process.replica), leader: process.view.leader)
+    services.port.update(
+      Self.stamp(of: &process.replica), leader: process.view.leader,
+      isRewound: process.view.isRewound)
     if let rights = effects.rights { services.follow(rights) }
     for answer in effects.answers {
       if Wish.isOperators(answer.tag) { heard(answer) } else { services.port.receive(answer) }

@@ -248,6 +248,7 @@ final class World {
     case .reply(let client, let attempt, let place, let reply):
       try replied(client, attempt, from: place, reply)
     case .silence(let client, let attempt): try silence(client, attempt)
+    case .staleRead(let place): readStale(at: nodes[place])
     case .watcherMoves(let index, let connection): connect(index, connection)
     case .watcherAsks(let place, let tag): pullEvent(tag, at: nodes[place])
     case .hangUp(let place, let connection): nodes[place].process?.services.hangUp(connection)

@@ -240,6 +240,27 @@ extension World {
     try run(until: now + settings.electionMost * 2)
   }
 
+  /// A holder loses its guard and fails its check, so the leader recalls an address whose release
+  /// the holder cannot confirm. Then the check passes again and leadership moves: the next leader
+  /// finds a recall without a reason, and must still end it. Random faults almost never do all
+  /// this in the few hundred milliseconds that a sublease lasts.
+  /// - Returns: whether it has disturbed the addresses.
+  func interruptMove() throws(Violation) -> Bool {
+    guard swarm.services > 0, clientDice.chance(1, in: 2), let leader else { return false }
+    let address = services.pick(&clientDice).address
+    let hold = { leader.process?.replica.state.store.services.entries[address]?.hold }
+    guard let holder = hold().map({ node($0.node) }), holder.isUp else { return false }
+    loseGuard(of: holder)
+    turnHealth(of: address, at: holder)
+    try run(until: now + settings.electionLeast) { hold()?.isRecalled == true }
+    turnHealth(of: address, at: holder)
+    if hold()?.isRecalled == true, ask(leader, .transferLeadership(to: nil)) {
+      tally.movesInterrupted += 1
+    }
+    try run(until: now + settings.electionMost * 2)
+    return true
+  }
+
   /// Whether every address answers at the one node that the log says, as far as there are enough
   /// nodes.
   var areServicesSettled: Bool {
