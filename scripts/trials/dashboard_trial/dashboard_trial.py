@@ -3,6 +3,7 @@
 import argparse
 import shutil
 import time
+from base64 import b64decode
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -120,6 +121,40 @@ def edit_key(visitor: Visitor, cluster: Cluster) -> None:
     visitor.use("#delete")
     visitor.confirm()
     visitor.miss(entry("config"))
+
+
+def keep_unedited_bytes(visitor: Visitor, cluster: Cluster) -> None:
+    def require_saved(key: str, expected: str) -> None:
+        visitor.confirm("#save")
+        saved = cluster.request(f"v1/kv/{key}")
+        value = saved["value"] if "value" in saved else b64decode(saved["value_b64"]).decode()
+        require(value == expected, f"{key}: saved {value!r} instead of {expected!r}")
+
+    # Each value, and what a typed line break becomes in it.
+    values = {
+        "crlf": ("a=1\r\nb=2\r\n", "\r\n"),
+        "cr": ("a=1\rb=2\r", "\n"),
+        "mixed": ("\na\r\nb\nc\r\r\nd\r", "\n"),
+        "invisible": ("\ufeff e\u0301\u00a0\u2028\u0085\x00\x1b\t\u240d \n\n", "\n"),
+    }
+    for key, (value, line_break) in values.items():
+        cluster.put(key, value)
+        visitor.use(entry(key))
+        visitor.append("#edit-value", "x\ny")
+        require_saved(key, f"{value}x{line_break}y")
+        cluster.put(key, "replaced")
+        visitor.see(entry(key), "replaced")
+        visitor.use(entry(key))
+        visitor.use("#history summary")
+        visitor.act("Restore revision")
+        require_saved(key, f"{value}x{line_break}y")
+        cluster.request(f"v1/kv/{key}", method="DELETE")
+        visitor.miss(entry(key))
+    cluster.put("ambiguous", "\r\u240d")
+    visitor.use(entry("ambiguous"))
+    visitor.see("#editor", "cannot be edited here")
+    visitor.miss("#save")
+    visitor.confirm("#close")
 
 
 def revoke_lease_and_session(visitor: Visitor, cluster: Cluster) -> None:
@@ -391,6 +426,7 @@ def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
         show_node_details,
         browse_keys,
         edit_key,
+        keep_unedited_bytes,
         revoke_lease_and_session,
         manage_access,
         serve_addresses,

@@ -8,7 +8,16 @@ from urllib.parse import quote
 
 from chromium import Chromium
 
-_KEYS = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "ArrowDown": 40, "a": 65, "/": 191}
+_KEYS = {
+    "Tab": 9,
+    "Enter": 13,
+    "Escape": 27,
+    " ": 32,
+    "End": 35,
+    "ArrowDown": 40,
+    "a": 65,
+    "/": 191,
+}
 _TYPED = {"Enter": "\r", " ": " ", "/": "/"}
 _CONTROL, _SHIFT = 2, 8
 _MAX_TABS = 200
@@ -115,6 +124,11 @@ class Visitor(Chromium):
     def fill(self, selector: str, text: str) -> None:
         self.focus(selector)
         self.press("a", _CONTROL)
+        self._order("Input.insertText", text=text)
+
+    def append(self, selector: str, text: str) -> None:
+        self.focus(selector)
+        self.press("End", _CONTROL)
         self._order("Input.insertText", text=text)
 
     def confirm(self, selector: str = "#confirm") -> None:

@@ -3,11 +3,14 @@
 import { post } from "./api.js";
 import { confirmAction } from "./dialog.js";
 import { byId, setText } from "./dom.js";
-import { bytesOf, copyField, displayField } from "./encoding.js";
+import { bytesOf, copyField, displayField, forTextArea } from "./encoding.js";
 import { capitalized, number } from "./format.js";
 import { historyRows } from "./history.js";
 import { canWrite } from "./permissions.js";
 import { keyRange } from "./ranges.js";
+
+// The value in the text area, as a result of `forTextArea`.
+let shown;
 
 /**
  * @param item from the API; for a new key, only the suggested `key`
@@ -26,7 +29,7 @@ export function edit(item, onWrite) {
     event.preventDefault();
     if (byId("edit-value").readOnly) return;
     // A put without the lease would detach the key from it.
-    write(item, "put", { value: byId("edit-value").value, lease: item.lease })
+    write(item, "put", { value: shown.toValue(byId("edit-value").value), lease: item.lease })
       .catch((error) => setText("edit-error", capitalized(error.message)))
       .finally(onWrite);
   };
@@ -44,8 +47,11 @@ export function edit(item, onWrite) {
   (isNew ? byId("edit-key") : byId("edit-value")).focus();
 }
 
-function setValue(text, isEditable = true) {
-  byId("edit-value").value = text;
+function setValue(value, mayEdit = true) {
+  shown = forTextArea(value);
+  const isEditable = mayEdit && shown.toValue !== undefined;
+  setText("edit-line-endings", shown.note);
+  byId("edit-value").value = shown.text;
   byId("edit-value").readOnly = !isEditable;
   byId("save").hidden = !isEditable;
   byId("edit-value").focus();

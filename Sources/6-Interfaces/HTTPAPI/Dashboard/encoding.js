@@ -26,3 +26,31 @@ export const displayField = (item, name) => item[name] ?? display(atob(item[`${n
 /** Copies a field into a request in the encoding that the response used. */
 export const copyField = (item, name) =>
   item[name] !== undefined ? { [name]: item[name] } : { [`${name}_b64`]: item[`${name}_b64`] };
+
+const returnSymbol = "\u240d";
+
+/**
+ * A text area turns every CR and CRLF into LF, so it cannot hold such a value as it is. Returns the
+ * `text` to show instead, a `note` for the user, and `toValue`, which converts edited text back.
+ * `toValue` is missing if that would be ambiguous.
+ */
+export function forTextArea(value) {
+  if (!value.includes("\r")) return { text: value, note: "", toValue: (text) => text };
+  if (!/[\r\n]/.test(value.replaceAll("\r\n", ""))) {
+    return {
+      text: value.replaceAll("\r\n", "\n"),
+      note: "Lines end with CRLF, and are saved that way.",
+      toValue: (text) => text.replaceAll("\n", "\r\n"),
+    };
+  }
+  const text = value.replaceAll("\r", returnSymbol);
+  if (value.includes(returnSymbol)) {
+    const both = `both carriage returns and the symbol ${returnSymbol}`;
+    return { text, note: `The value contains ${both}, and cannot be edited here.` };
+  }
+  return {
+    text,
+    note: `${returnSymbol} stands for a carriage return.`,
+    toValue: (edited) => edited.replaceAll(returnSymbol, "\r"),
+  };
+}
