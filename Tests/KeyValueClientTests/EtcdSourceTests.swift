@@ -33,6 +33,35 @@ struct EtcdSourceTests {
     #expect(try await source.timeToLive(of: 5) == nil)
   }
 
+  @Test("an overdue lease exists until etcd revokes it")
+  func overdueLease() async throws {
+    let server = try await ScriptedServer.start { _, _ in
+      .ok(#"{"ID":"5","TTL":"-1","grantedTTL":"10"}"#)
+    }
+    #expect(try await EtcdSource(server.endpoint, deadline: .seconds(5)).timeToLive(of: 5) == 10)
+  }
+
+  @Test("a response that is not etcd's is an error, not an empty store or a missing lease")
+  func incompleteResponses() async throws {
+    let server = try await ScriptedServer.start { _, _ in .ok("{}") }
+    let source = EtcdSource(server.endpoint, deadline: .seconds(5))
+    await #expect(throws: ClientError.self) { try await source.page(from: [0], at: 0, limit: 1) }
+    await #expect(throws: ClientError.self) { try await source.timeToLive(of: 5) }
+    await #expect(throws: ClientError.self) { try await source.leases() }
+  }
+
+  @Test("etcd's error message reaches the caller, and a compaction has its own code")
+  func errors() async throws {
+    let message = "etcdserver: mvcc: required revision has been compacted"
+    let server = try await ScriptedServer.start { _, _ in
+      .reply(400, #"{"error":"\#(message)","code":11,"message":"\#(message)"}"#, headers: [])
+    }
+    let error = await #expect(throws: ClientError.self) {
+      try await EtcdSource(server.endpoint, deadline: .seconds(5)).page(from: [0], at: 2, limit: 1)
+    }
+    #expect(error?.code == .compacted && error?.message.hasSuffix(message) == true)
+  }
+
   @Test("a negative lease id is kept, and a revision counts only with its last fragment")
   func fragments() async throws {
     let event = #"{"kv":{"key":"YQ==","mod_revision":"11","lease":"-5"}}"#

@@ -8,6 +8,10 @@ enum Limits {
   static let plainTextBytes = 64
   /// For so long a watch of etcd may say nothing: it tells its progress every ten minutes.
   static let etcdSilence: Duration = .seconds(1500)
+  /// Extra time for etcd to list its leases, which it cannot page: a million take some seconds.
+  static let etcdLeaseList: Duration = .seconds(5)
+  /// Characters of an etcd error message that are shown; etcd's own have fewer than 100.
+  static let etcdMessageLength = 300
   /// Requests in flight on one client. Each holds a connection and its buffers, about 100 KiB at
   /// worst of what a kernel gives both directions: 1024 stay within 100 MiB and the usual 1024
   /// descriptors of a shell.

@@ -80,9 +80,11 @@ struct AttemptFailure: Error, Sendable {
   }
 
   /// A status of 300 and more.
-  init(refused reply: HTTPReply, at endpoint: Endpoint) {
+  init(refused reply: HTTPReply, at endpoint: Endpoint, isEtcdAPI: Bool = false) {
     let document = ErrorReply.read(reply.body)
-    error = document ?? AttemptFailure.withoutDocument(status: reply.status, at: endpoint)
+    let byStatus = AttemptFailure.withoutDocument(status: reply.status, at: endpoint)
+    let etcd = isEtcdAPI ? EtcdErrorReply.read(reply.body, from: endpoint, byStatus: byStatus) : nil
+    error = document ?? etcd ?? byStatus
     isFromServer = document != nil
     isOverload = reply.status == 429 && error.outcome == .notApplied
     // 503 comes with one too, but it is about that node: another one may lead in a moment.

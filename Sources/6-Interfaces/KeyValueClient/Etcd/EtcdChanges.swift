@@ -41,8 +41,9 @@ package struct EtcdChanges: Sendable {
       throw AttemptFailure(error, at: endpoint).error
     }
     guard !news.isCanceled, news.compacted == 0 else {
+      let cause = news.compacted > 0 ? ", because it compacted revision \(news.compacted)" : ""
       throw ClientError(
-        news.compacted > 0 ? .compacted : .connectionLost, "\(endpoint) ended the watch",
+        news.compacted > 0 ? .compacted : .connectionLost, "\(endpoint) ended the watch\(cause)",
         outcome: .notApplied, retryable: news.compacted == 0)
     }
     return news

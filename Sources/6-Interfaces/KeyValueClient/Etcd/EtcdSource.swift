@@ -79,7 +79,21 @@ package struct EtcdSource: Sendable {
     let body = """
       {"key":"\(Self.text(start))","range_end":"AA==","limit":\(limit),"revision":\(revision)}
       """
-    return try await ask("/v3/kv/range", body) { name, scanner, page throws(JSONFault) in
+    return try await range(body)
+  }
+
+  /// The current version of a key; nil if it does not exist.
+  package func item(_ key: Bytes) async throws(ClientError) -> Item? {
+    try await range(#"{"key":"\#(Self.text(key))"}"#).items.first
+  }
+
+  /// The current revision, by a linearizable read.
+  package func revision() async throws(ClientError) -> UInt64 {
+    try await range(#"{"key":"AA=="}"#).revision
+  }
+
+  private func range(_ body: String) async throws(ClientError) -> Page {
+    let page = try await ask("/v3/kv/range", body) { name, scanner, page throws(JSONFault) in
       switch name {
       case "header": page.revision = try EtcdText.revision(&scanner)
       case "more": page.more = try scanner.readBool()
@@ -92,24 +106,57 @@ package struct EtcdSource: Sendable {
     } into: {
       Page()
     }
+    guard page.revision > 0, !page.more || !page.items.isEmpty else { throw incomplete("range") }
+    return page
   }
 
-  /// What a lease is granted for, in seconds; nil when it has ended.
+  /// The IDs of all leases, including every lease that was granted before the call.
+  package func leases() async throws(ClientError) -> [UInt64] {
+    // An etcd member lists what it has applied, so a linearizable read makes it catch up first.
+    _ = try await revision()
+    let (ids, hasHeader) = try await ask("/v3/kv/lease/leases", "{}", wait: Limits.etcdLeaseList) {
+      name, scanner, found throws(JSONFault) in
+      if name == "header" { found.1 = true }
+      guard name == "leases" else { return false }
+      try scanner.beginArray()
+      while try scanner.nextElement() {
+        found.0.append(try ReplyReader.member("ID", &scanner, EtcdText.number))
+      }
+      return true
+    } into: {
+      ([UInt64](), false)
+    }
+    guard hasHeader else { throw incomplete("lease list") }
+    return ids
+  }
+
+  /// The TTL that a lease was granted with, in seconds; nil if the lease does not exist.
+  ///
+  /// An overdue lease exists until etcd revokes it: it still has its keys, and a leader change
+  /// restarts its TTL.
   package func timeToLive(of lease: UInt64) async throws(ClientError) -> UInt64? {
-    let (granted, isAlive) = try await ask(
+    let (granted, remaining) = try await ask(
       "/v3/kv/lease/timetolive", #"{"ID":"\#(Int64(bitPattern: lease))"}"#
     ) { name, scanner, found throws(JSONFault) in
       switch name {
       case "grantedTTL": found.0 = try EtcdText.number(&scanner)
-      // It is -1 for one that has ended.
-      case "TTL": found.1 = try !scanner.readString().hasPrefix("-")
+      case "TTL": found.1 = Int64(bitPattern: try EtcdText.number(&scanner))
       default: return false
       }
       return true
     } into: {
-      (UInt64(0), true)
+      (UInt64(0), Int64(0))
     }
-    return isAlive && granted > 0 ? granted : nil
+    if granted > 0 { return granted }
+    guard remaining == -1 else { throw incomplete("lease TTL") }
+    return nil
+  }
+
+  /// etcd omits empty fields, so any JSON object would otherwise pass for "there is nothing".
+  private func incomplete(_ request: String) -> ClientError {
+    ClientError(
+      .internalError, "\(endpoint) sent an incomplete \(request) response; is it an etcd server?",
+      outcome: .notApplied, retryable: false)
   }
 
   /// Every change behind a revision, for as long as somebody takes them. Without fragments etcd
@@ -133,22 +180,23 @@ package struct EtcdSource: Sendable {
   }
 
   private func ask<Answer>(
-    _ path: String, _ body: String,
+    _ path: String, _ body: String, wait: Duration = .zero,
     _ read: (String, inout JSONScanner, inout Answer) throws(JSONFault) -> Bool,
     into empty: () -> Answer
   ) async throws(ClientError) -> Answer {
     let (body, token) = (Array(body.utf8), login?.token.withLock { $0 })
     do throws(ClientError) {
-      return try await send(path, body, token: token, read, into: empty)
+      return try await send(path, body, token: token, wait: wait, read, into: empty)
     } catch {
       // A token expires, and a restart of etcd voids it.
       guard login != nil, error.code == .badRequest else { throw error }
-      return try await send(path, body, token: try await authenticate(), read, into: empty)
+      return try await send(
+        path, body, token: try await authenticate(), wait: wait, read, into: empty)
     }
   }
 
   private func send<Answer>(
-    _ path: String, _ body: [UInt8], token: String?,
+    _ path: String, _ body: [UInt8], token: String?, wait: Duration = .zero,
     _ read: (String, inout JSONScanner, inout Answer) throws(JSONFault) -> Bool,
     into empty: () -> Answer
   ) async throws(ClientError) -> Answer {
@@ -156,6 +204,7 @@ package struct EtcdSource: Sendable {
     // etcd 3.4 takes the token without a scheme only.
     if let token { request.headers = [("Authorization", token)] }
     request.takesTimeout = false
+    request.wait = wait
     return try await client.perform(request, .read) { reply throws(ReplyFault) in
       try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
         var answer = empty()

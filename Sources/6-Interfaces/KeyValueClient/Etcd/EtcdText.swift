@@ -6,9 +6,12 @@ internal import JSONText
 enum EtcdText {
   static func number(_ scanner: inout JSONScanner) throws(JSONFault) -> UInt64 {
     guard try scanner.peek() == .string else { return try scanner.readUInt64() }
-    let text = try scanner.readString()
+    let (start, text) = (scanner.offset, try scanner.readString())
     // Lease ids are signed in etcd, and a client may choose a negative one.
-    return UInt64(text) ?? Int64(text).map { UInt64(bitPattern: $0) } ?? 0
+    guard let number = UInt64(text) ?? Int64(text).map({ UInt64(bitPattern: $0) }) else {
+      throw .expected("an integer", at: start)
+    }
+    return number
   }
 
   /// Of a header.

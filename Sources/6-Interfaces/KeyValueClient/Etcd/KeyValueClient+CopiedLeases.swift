@@ -1,18 +1,44 @@
 package import ClientProtocol
+internal import JSONText
 
 extension KeyValueClient {
-  /// Grants a lease under the number that it has in another cluster. Only etcd's API can do that.
-  /// - Returns: the lease that has this number already, if there is one.
-  package func copyLease(_ id: LeaseID, seconds: UInt64) async throws(ClientError) -> LeaseView? {
+  /// Grants a lease under the ID that it has in another cluster. Only etcd's API can do that.
+  /// - Returns: false if a lease with this ID exists, possibly from a retry of this request.
+  package func copyLease(_ id: LeaseID, seconds: UInt64) async throws(ClientError) -> Bool {
     let body = #"{"ID":"\#(Int64(bitPattern: id.number))","TTL":"\#(seconds)"}"#
     var request = HTTPRequest(.post, "/v3/lease/grant", body: Array(body.utf8)[...])
     request.takesTimeout = false
     do throws(ClientError) {
       try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyFault) in }
-      return nil
+      return true
     } catch {
-      guard let existing = try? await lease(id) else { throw error }
-      return existing
+      guard error.code == .leaseExists else { throw error }
+      return false
+    }
+  }
+
+  /// Renews the leases in one log entry.
+  /// - Returns: those that had already expired or been revoked.
+  package func renewLeases(_ ids: [LeaseID]) async throws(ClientError) -> [LeaseID] {
+    let request = HTTPRequest(post: "/v1/leases/renew") { json in
+      json.name("leases")
+      json.beginArray()
+      for id in ids { json.value(id.number) }
+      json.endArray()
+    }
+    return try await perform(request, .write(ifUnknown: .sendAgain)) { reply throws(ReplyFault) in
+      let times = try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+        try ReplyReader.member("ttl_ms", &scanner) { scanner throws(JSONFault) in
+          var times: [UInt64] = []
+          try scanner.beginArray()
+          while try scanner.nextElement() { times.append(try scanner.readUInt64()) }
+          return times
+        }
+      }
+      guard times.count == ids.count else {
+        throw .malformed("\(times.count) TTLs for \(ids.count) leases")
+      }
+      return zip(ids, times).filter { $0.1 == 0 }.map(\.0)
     }
   }
 }

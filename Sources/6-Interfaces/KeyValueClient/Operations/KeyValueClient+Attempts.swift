@@ -164,7 +164,10 @@ extension KeyValueClient {
     } catch let failure {
       throw AttemptFailure(failure, at: endpoint)
     }
-    guard reply.status < 300 else { throw AttemptFailure(refused: reply, at: endpoint) }
+    guard reply.status < 300 else {
+      let isEtcdAPI = request.target.hasPrefix("/v3/")
+      throw AttemptFailure(refused: reply, at: endpoint, isEtcdAPI: isEtcdAPI)
+    }
     do throws(ReplyFault) { return try decode(reply) } catch let fault {
       throw AttemptFailure(fault, at: endpoint)
     }

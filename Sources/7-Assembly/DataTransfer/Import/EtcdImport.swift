@@ -4,30 +4,30 @@ internal import ClientProtocol
 package import KeyValueClient
 internal import RaftTypes
 
-/// Copies the keys and leases of an etcd, and optionally follows its changes.
+/// Copies the keys and leases of an etcd, optionally follows its changes, and verifies the result.
 package struct EtcdImport: Sendable {
   private let source: EtcdSource
-  private let client: KeyValueClient
-  private let leases: CopiedLeases
-  private(set) var copied = 0
-  private(set) var followed = 0
-  /// Puts that were skipped because they exceed `SizeLimits`.
-  private var skipped = 0
-  /// Everything up to this revision of etcd's is here.
-  private(set) var revision: UInt64 = 0
+  private let writer: ImportWriter
+  private let prunes: Bool
   private let monitor: any ProgressMonitor
-  /// Whether the cluster's level lets keys keep their create revisions and versions.
-  private let keepsOrigins: Bool
+  /// All of etcd's changes up to this revision have been written.
+  private var revision: UInt64 = 0
+  private var followed = 0
+  /// `LeaseMirror.losses` when the last complete pass began.
+  private var repairedLosses = 0
+  /// Keys that only the destination has, as last reported.
+  private var reportedExtras = 0
+
+  private var leases: LeaseMirror { writer.leases }
 
   /// Checks that the etcd responds, and raises the cluster's revision far above etcd's.
+  /// - Parameter prunes: deletes the keys that etcd does not have, instead of reporting them.
   package init(
     from endpoint: Endpoint, encryption: ClientEncryption, login: EtcdSource.Login?,
-    to client: KeyValueClient,
-    monitor: any ProgressMonitor
+    to client: KeyValueClient, prunes: Bool, monitor: any ProgressMonitor
   ) async throws {
     source = EtcdSource(endpoint, deadline: .seconds(5), encryption: encryption, login: login)
-    leases = CopiedLeases(source, client)
-    self.client = client
+    self.prunes = prunes
     self.monitor = monitor
     let newest: UInt64
     do throws(ClientError) { try await source.authenticate() } catch
@@ -50,7 +50,10 @@ package struct EtcdImport: Sendable {
       throw CommandFailure(
         "etcd at \(endpoint) rejected the request to read all keys. \(advice)", status: .usage)
     }
-    keepsOrigins = try await client.status().level >= Level(4)
+    let keepsOrigins = try await client.status().level >= Level(4)
+    writer = ImportWriter(
+      client: client, leases: LeaseMirror(source, client, replacesConflicts: prunes),
+      keepsOrigins: keepsOrigins)
     if !keepsOrigins {
       monitor.warn(
         "below feature level 4, imported keys lose their creation order, so a client waiting "
@@ -66,182 +69,225 @@ package struct EtcdImport: Sendable {
         + "for TLS, specify --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable)
   }
 
-  /// Copies all keys.
-  /// - Parameters:
-  ///   - following: then copies every change, until it is interrupted.
-  ///   - report: gets a summary after each of the two phases.
-  package func run(
-    following: Bool, report: @escaping @Sendable (String) throws -> Void
-  ) async throws {
-    let keeping = Task { await leases.keep() }
-    defer { keeping.cancel() }
-    let working = Task {
-      var work = self
-      try await work.copy()
-      guard !monitor.isInterrupted else {
-        throw CommandFailure(
-          "interrupted after \(Figures.counted(work.copied, "key")); repeat the import")
-      }
-      try report(
-        "copied \(Figures.counted(work.copied, "key")) as of etcd revision \(work.revision)")
-      try work.checkComplete()
-      if following { try await work.follow() }
-      return work
-    }
-    // Cancellation ends the watch; a write in progress is completed.
-    let watching = Task {
-      while !monitor.isInterrupted { try await Task.sleep(for: .milliseconds(100)) }
-      working.cancel()
-    }
-    defer { watching.cancel() }
-    var work = try await working.value
-    if following {
-      monitor.stopPolling()
-      try await work.catchUp()
-      try work.checkComplete()
-      try report(
-        "replicated \(Figures.grouped(work.followed)) changes; up to date with etcd revision "
-          + "\(work.revision)")
-    }
-    // Gives the leases' holders time to switch clusters.
-    await leases.renew()
-    let missing = following ? try await work.missing() : 0
-    guard missing == 0 else {
-      throw CommandFailure(
-        "etcd is \(missing) revisions ahead: a client is still writing to it; stop that client, "
-          + "and repeat the import"
-      )
-    }
-  }
-
   /// A round number, and so far ahead that etcd does not get there while it is followed.
   private static func revision(above etcds: UInt64) -> Revision {
-    let step: UInt64 = 10_000_000_000
+    let step = Limits.revisionGap
     return Revision((min(etcds, .max / 2) / step + 2) * step)
   }
 
-  /// The keys as they are at one revision.
-  mutating func copy() async throws(ClientError) {
-    var (start, size): (Bytes, PageSize) = ([0], PageSize())
-    while !monitor.isInterrupted {
-      let page: EtcdSource.Page
-      do throws(ClientError) {
-        page = try await source.page(from: start, at: revision, limit: size.keys)
-      } catch {
-        // A page that is far too large may also time out, or make the server close the connection.
-        guard [.tooLarge, .timeout, .connectionLost].contains(error.code), size.shrink() else {
-          throw error
-        }
-        continue
-      }
-      if revision == 0 { revision = page.revision }
-      size.received(
-        keys: page.items.count, bytes: page.items.reduce(0) { $0 + $1.key.count + $1.value.count })
-      copied += try await write(page.items.map { .put($0) })
-      monitor.update(share: nil, "\(Figures.grouped(copied)) keys")
-      guard page.more, let last = page.items.last else { break }
-      start = last.key + [0]
+  /// Copies all keys and leases. Returns only after a comparison has found nothing missing.
+  /// - Parameters:
+  ///   - following: also copies every change, until it is interrupted.
+  ///   - report: gets a summary after each phase.
+  package mutating func run(following: Bool, report: (String) throws -> Void) async throws {
+    let renewing = Task { [leases, monitor] in try await leases.renewContinuously(monitor: monitor)
     }
-    monitor.clear()
-  }
-
-  /// Does here what is done there, until the user interrupts.
-  mutating func follow() async throws(ClientError) {
-    var isFailing = false
-    while !monitor.isInterrupted {
-      do throws(ClientError) {
-        let changes = try await source.changes(after: revision)
-        while !monitor.isInterrupted {
-          try await apply(changes.next())
-          isFailing = false
-        }
-      } catch {
-        guard !monitor.isInterrupted else { break }
-        guard error.retryable else { throw error }
-        if !isFailing {
-          monitor.warn("retrying: \(error.message)")
-        }
-        isFailing = true
-        try? await Task.sleep(for: .milliseconds(500))
-      }
+    defer { renewing.cancel() }
+    // A second Ctrl-C ends the process, even during the retries of a write.
+    let watching = Task { [monitor] in
+      while !monitor.isInterrupted { try await Task.sleep(for: .milliseconds(100)) }
+      monitor.stopPolling()
     }
-    monitor.clear()
+    defer { watching.cancel() }
+    do {
+      try await copy(report)
+      if following {
+        try await follow(report)
+        try await catchUp()
+      }
+      try await verify(isFinal: following, report)
+    } catch let error as ClientError where error.code == .compacted {
+      throw CommandFailure(
+        "the copy is incomplete: a compaction discarded history that the import had yet to read "
+          + "(\(error.message)); repeat the import, which skips the keys that are up to date")
+    }
+    guard following else { return }
+    try report(
+      "replicated \(Figures.grouped(followed)) changes; up to date with etcd revision \(revision)")
   }
 
-  /// Copies the changes that etcd has had until now and that `follow` has not reached.
-  mutating func catchUp() async throws(ClientError) {
-    let target = revision + (try await missing())
-    guard revision < target else { return }
-    monitor.warn("copying the changes up to revision \(target); press Ctrl-C again to abort")
-    let changes = try await source.changes(after: revision)
-    while revision < target { try await apply(changes.next()) }
-    monitor.clear()
+  // MARK: Copying
+
+  private mutating func copy(_ report: (String) throws -> Void) async throws {
+    // Leases come first, so that an ID conflict is found before any key is written.
+    try await leases.synchronize()
+    revision = try await source.revision()
+    let (pass, isComplete) = try await reconcile(isVerifying: false, isInterruptible: true)
+    guard isComplete else {
+      throw CommandFailure(
+        "interrupted after \(Figures.counted(pass.copied, "key")); repeat the import")
+    }
+    try report("copied \(Figures.counted(pass.copied, "key")) as of etcd revision \(revision)")
+    try reportExtras(of: pass, report)
+    try Self.checkSizes(pass)
   }
 
-  private mutating func apply(_ event: EtcdChanges.News) async throws(ClientError) {
-    followed += try await write(event.changes)
-    revision = max(revision, event.revision)
-    monitor.update(share: nil, "\(Figures.grouped(followed)) changes, to revision \(revision)")
+  private mutating func reconcile(
+    isVerifying: Bool, isInterruptible: Bool
+  ) async throws -> (pass: Reconciliation, isComplete: Bool) {
+    let losses = await leases.losses
+    var pass = Reconciliation(
+      source, at: revision, to: writer, prunes: prunes, isVerifying: isVerifying, monitor: monitor)
+    let isComplete = try await pass.run { [monitor] in isInterruptible && monitor.isInterrupted }
+    if isComplete { repairedLosses = losses }
+    return (pass, isComplete)
   }
 
-  /// How many revisions of etcd's are not here yet.
-  func missing() async throws(ClientError) -> UInt64 {
-    let newest = try await source.page(from: [0], at: 0, limit: 1).revision
-    return newest > revision ? newest - revision : 0
+  private mutating func reportExtras(
+    of pass: Reconciliation, _ report: (String) throws -> Void
+  ) throws {
+    defer { reportedExtras = pass.extra.count }
+    guard pass.extra.count > 0 else { return }
+    let keys = "\(Figures.counted(pass.extra.count, "key")) that etcd does not have"
+    if prunes {
+      try report("deleted \(keys): \(pass.extra.text)")
+    } else if pass.extra.count != reportedExtras {
+      monitor.warn(
+        "kept \(keys): \(pass.extra.text); to delete such keys, repeat the import with --prune")
+    }
   }
 
   /// Fails if a key was skipped. The others are copied first, so that one run names all of them.
-  func checkComplete() throws(CommandFailure) {
-    guard skipped > 0 else { return }
+  private static func checkSizes(_ pass: Reconciliation) throws(CommandFailure) {
+    guard pass.oversized > 0 else { return }
     throw CommandFailure(
-      "the copy is incomplete: skipped \(Figures.counted(skipped, "key")) over the size "
+      "the copy is incomplete: skipped \(Figures.counted(pass.oversized, "key")) over the size "
         + "limits; shorten or delete each in etcd, and repeat the import")
   }
 
-  /// - Returns: how many of the changes were not skipped for their size.
-  private mutating func write(_ changes: [EtcdChanges.Change]) async throws(ClientError) -> Int {
-    let skippedBefore = skipped
-    var batch = WriteBatch()
-    for change in changes {
-      guard let next = try await translate(change) else { continue }
-      if !batch.hasRoom(for: next) { try await send(&batch) }
-      batch.append(next)
+  // MARK: Following
+
+  /// Replicates changes and leases until the user interrupts.
+  private mutating func follow(_ report: (String) throws -> Void) async throws {
+    var failedAt: UInt64?
+    while !monitor.isInterrupted {
+      do {
+        if await leases.losses != repairedLosses {
+          let (pass, isComplete) = try await reconcile(isVerifying: true, isInterruptible: true)
+          if isComplete || prunes { try reportExtras(of: pass, report) }
+        }
+        try await replicateUntilLeaseIsLost()
+      } catch let error as ClientError where error.retryable {
+        if failedAt != revision { monitor.warn("retrying: \(error.message)") }
+        failedAt = revision
+        try await Task.sleep(for: .milliseconds(500))
+      }
     }
-    try await send(&batch)
-    return changes.count - (skipped - skippedBefore)
+    monitor.clear()
   }
 
-  /// Nil: there is nothing to write.
-  private mutating func translate(
-    _ change: EtcdChanges.Change
-  ) async throws(ClientError) -> WriteBatch.Write? {
-    switch change {
-    case .delete(let key):
-      let write = WriteBatch.Write(key: key, value: nil)
-      // A key that is too long was never copied.
-      return write.rejection() == nil ? write : nil
-    case .put(let item):
-      var write = WriteBatch.Write(key: item.key, value: item.value)
-      if let rejection = write.rejection() {
-        monitor.warn("skipped \(rejection)")
-        skipped += 1
-        return nil
+  /// The repair of a lost lease resets the keys to `revision`, so it needs a new watch afterwards.
+  private mutating func replicateUntilLeaseIsLost() async throws {
+    var listing = ContinuousClock.now
+    try await ChangeBuffer.reading(source, after: revision) { buffer in
+      // However often leases are lost, changes are applied between repairs.
+      let earliestRepair = ContinuousClock.now + Limits.leaseListing
+      while !monitor.isInterrupted {
+        if let batch = try await buffer.next() { try await apply(batch) }
+        let start = ContinuousClock.now
+        if start >= earliestRepair, await leases.losses != repairedLosses { return }
+        guard start >= listing else { continue }
+        try await leases.synchronize()
+        // With very many leases, most of the time must remain for the changes.
+        listing = .now + max(Limits.leaseListing, (.now - start) * 4)
       }
-      if keepsOrigins, item.createRevision > 1, item.version > 0 {
-        write.origin = KeyOrigin(
-          createRevision: Revision(item.createRevision), version: item.version)
-      }
-      guard item.lease != 0 else { return write }
-      // A key whose lease has expired is about to be deleted there.
-      guard try await leases.has(item.lease) else { return nil }
-      write.lease = LeaseID(item.lease)
-      return write
     }
   }
 
-  private func send(_ batch: inout WriteBatch) async throws(ClientError) {
-    guard !batch.isEmpty else { return }
-    try await client.transact(batch.transaction, ifUnknown: .sendAgain)
-    batch = WriteBatch()
+  /// Copies the changes that etcd has had until now and that `follow` has not reached.
+  private mutating func catchUp() async throws {
+    let target = try await source.revision()
+    monitor.warn("finishing at etcd revision \(target); press Ctrl-C again to abort")
+    try await Self.readChanges(of: source, after: revision, through: target) { try await apply($0) }
+    monitor.clear()
+  }
+
+  private mutating func apply(_ batch: ChangeBuffer.Batch) async throws {
+    // The verification fails if such a key still exists at the end.
+    for case .put(let item) in batch.changes {
+      if let rejection = item.rejection { monitor.warn("skipped \(rejection)") }
+    }
+    try await writer.write(batch.changes)
+    followed += batch.changes.count
+    revision = max(revision, batch.revision)
+    monitor.update(share: nil, "\(Figures.grouped(followed)) changes, to revision \(revision)")
+  }
+
+  private static func readChanges(
+    of source: EtcdSource, after start: UInt64, through target: UInt64,
+    _ body: (ChangeBuffer.Batch) async throws -> Void
+  ) async throws {
+    guard start <= target else {
+      throw CommandFailure(
+        "etcd's revision went back from \(start) to \(target), so it was restored or replaced; "
+          + "check --from-etcd, and repeat the import")
+    }
+    guard start < target else { return }
+    try await ChangeBuffer.reading(source, after: start) { buffer in
+      var (reached, deadline) = (start, ContinuousClock.now + Limits.watchStall)
+      while reached < target {
+        if let batch = try await buffer.next() {
+          try await body(batch)
+          reached = max(reached, batch.revision)
+          deadline = .now + Limits.watchStall
+        }
+        guard ContinuousClock.now < deadline else {
+          throw CommandFailure(
+            "etcd is at revision \(target), but sends no changes after revision \(reached); check "
+              + "its health, and repeat the import", status: .unavailable)
+        }
+      }
+    }
+  }
+
+  // MARK: Verifying
+
+  /// Compares and repairs until a pass finds no difference and no lease was lost during it.
+  /// - Parameter isFinal: etcd's clients have been stopped, so it must not have newer writes.
+  private mutating func verify(isFinal: Bool, _ report: (String) throws -> Void) async throws {
+    var cause = ""
+    for attempt in 0..<Limits.importAttempts {
+      let losses = await leases.losses
+      try await leases.synchronize(comparingTTLs: attempt == 0)
+      let (pass, isComplete) = try await reconcile(isVerifying: true, isInterruptible: !isFinal)
+      guard isComplete else {
+        throw CommandFailure("interrupted before the copy was verified; repeat the import")
+      }
+      try reportExtras(of: pass, report)
+      try Self.checkSizes(pass)
+      if isFinal { try await checkNoLaterWrites() }
+      // As the last step, this also gives the holders a whole TTL to switch clusters.
+      try await leases.renewAll()
+      if pass.different.count > 0 {
+        cause = "\(pass.different.text) still differed from etcd"
+      } else if await leases.losses != losses {
+        cause = "copied leases still expired or were revoked"
+      } else {
+        let count = await leases.count
+        return try report(
+          "verified \(Figures.counted(pass.copied, "key")) and \(Figures.counted(count, "lease"))")
+      }
+    }
+    throw CommandFailure(
+      "the copy is incomplete: after \(Limits.importAttempts) repairs, \(cause); check that this "
+        + "cluster is healthy and that no other client writes to it, and repeat the import")
+  }
+
+  /// Fails if etcd has changed since `revision`, except by the end of leases. Those do end while
+  /// their holders are stopped, and their copies expire in the same way.
+  private func checkNoLaterWrites() async throws {
+    let newest = try await source.revision()
+    let failure = CommandFailure(
+      "etcd is \(Figures.counted(newest - min(newest, revision), "revision")) ahead: a client is "
+        + "still writing to it; stop that client, and repeat the import")
+    try await Self.readChanges(of: source, after: revision, through: newest) { batch in
+      let isExpiry = try await batch.changes.concurrentMap { [source, writer] change -> Bool in
+        guard case .delete(let key) = change else { return false }
+        guard let present = try await writer.client.get(key) else { return true }
+        guard let lease = present.lease else { return false }
+        return try await source.timeToLive(of: lease.number) == nil
+      }
+      guard !isExpiry.contains(false) else { throw failure }
+    }
   }
 }

@@ -24,9 +24,14 @@ struct WriteBatch {
         try SizeLimits.check(key: key, value: value ?? [])
         return nil
       } catch {
-        let name = EscapedText.string(key.prefix(Limits.shownKeyBytes))
-        return "'\(name)\(key.count > Limits.shownKeyBytes ? "…" : "")': \(error.message)"
+        return "\(Self.quoted(key)): \(error.message)"
       }
+    }
+
+    /// A key as a message shows it.
+    static func quoted(_ key: Bytes) -> String {
+      let name = EscapedText.string(key.prefix(Limits.shownKeyBytes))
+      return "'\(name)\(key.count > Limits.shownKeyBytes ? "…" : "")'"
     }
   }
 

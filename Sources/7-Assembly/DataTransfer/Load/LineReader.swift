@@ -77,6 +77,19 @@ struct LineReader: ~Copyable {
     }
   }
 
+  /// The input through the next `delimiter`, or less if that is not buffered yet; nil at its end.
+  /// For formats whose lines can have any length. `lines` becomes the line where the chunk ends.
+  mutating func nextChunk(through delimiter: UInt8) throws(CommandFailure) -> Bytes? {
+    let buffered = try preview()
+    guard !buffered.isEmpty else { return nil }
+    let chunk = buffered.firstPlace(of: delimiter).map { buffered[...$0] } ?? buffered
+    bytes += UInt64(chunk.count)
+    checksum = Checksum.crc32c(chunk, seed: checksum)
+    lines = max(lines, 1) + chunk.count { $0 == Self.feed }
+    buffer = buffered[chunk.endIndex...]
+    return chunk
+  }
+
   /// A line, or several that belong together, exceeds `Limits.lineBytes`.
   var tooLong: CommandFailure {
     CommandFailure(

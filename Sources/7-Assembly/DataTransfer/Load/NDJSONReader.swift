@@ -5,13 +5,19 @@ internal import JSONText
 /// bytes that are no text. Other members are passed over.
 struct NDJSONReader: RecordReader {
   let openLines = 0
+  /// Whether the user chose this format, which settles what a record like Consul's means.
+  private let isDeclared: Bool
+  private(set) var warning: String?
 
-  func read(
+  init(isDeclared: Bool) { self.isDeclared = isDeclared }
+
+  mutating func read(
     _ line: Bytes, end: LineReader.End
   ) throws(RecordError) -> (key: Bytes, value: Bytes)? {
     var scanner = JSONScanner(line)
     var key: Bytes?
     var value: Bytes?
+    var hasFlags = false
     do throws(JSONFault) {
       try scanner.beginObject()
       while let name = try scanner.nextMember() {
@@ -29,12 +35,21 @@ struct NDJSONReader: RecordReader {
         case "value_b64":
           guard value == nil else { throw .expected("only one value", at: start) }
           value = try scanner.readBase64()
-        default: try scanner.skipValue()
+        default:
+          hasFlags = hasFlags || name == "flags" || name == "Flags"
+          try scanner.skipValue()
         }
       }
       try scanner.finish()
     } catch {
       throw RecordError(error.description + Self.advice(line, error))
+    }
+    // An empty value is the same in both formats.
+    if hasFlags, value?.isEmpty != true, ConsulRecord.matches(line) {
+      guard isDeclared, key != nil else { throw RecordError(ConsulRecord.ambiguity) }
+      warning =
+        "the record looks like Consul's, but its value is not decoded from base64; to "
+        + "decode it, repeat the load with --format consul"
     }
     guard let key else { throw RecordError(#"missing field "key""#) }
     guard !key.isEmpty else { throw .emptyKey }
@@ -63,7 +78,8 @@ struct NDJSONReader: RecordReader {
   private static func advice(_ line: Bytes, _ fault: JSONFault) -> String {
     let first = line.first { $0 > UInt8(ascii: " ") }
     if first == UInt8(ascii: "[") {
-      return "; to convert a JSON array to NDJSON, run jq -c '.[]' FILE"
+      return "; for a Consul export, pass --format consul; to convert any other JSON array to "
+        + "NDJSON, run jq -c '.[]' FILE"
     }
     guard first == UInt8(ascii: "{"), fault == .truncated else { return "" }
     return "; to put each object on one line, run jq -c . FILE"

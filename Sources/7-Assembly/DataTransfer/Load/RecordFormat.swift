@@ -6,6 +6,8 @@ package enum RecordFormat: String, CaseIterable, Sendable {
   case csv
   /// `NDJSONReader`.
   case ndjson
+  /// `ConsulReader`.
+  case consul
 
   /// By the ending of the file's name; nil when that does not say for sure: spreadsheets, too, save
   /// files that end in `.tsv` and `.txt`.
@@ -29,12 +31,16 @@ package struct RecordOptions: Sendable {
   var separator: TableSeparator?
   /// Whether the first row names the columns.
   var hasHeader: Bool?
+  /// Whether an input without `format` is JSON, whatever its name.
+  var expectsJSON: Bool
 
   package init(
-    format: RecordFormat? = nil, separator: TableSeparator? = nil, hasHeader: Bool? = nil
+    format: RecordFormat? = nil, separator: TableSeparator? = nil, hasHeader: Bool? = nil,
+    expectsJSON: Bool = false
   ) {
     self.format = format
     self.separator = separator
     self.hasHeader = hasHeader
+    self.expectsJSON = expectsJSON
   }
 }

@@ -12,6 +12,18 @@ protocol RecordReader {
 
   /// Lines read so far of a record whose end is still to come.
   var openLines: Int { get }
+
+  /// What the user should know about the records read so far.
+  var warning: String? { get }
+
+  /// Throws if the input must not end here.
+  func finish() throws(RecordError)
+}
+
+extension RecordReader {
+  var warning: String? { nil }
+
+  func finish() throws(RecordError) {}
 }
 
 /// Why a line is no record.

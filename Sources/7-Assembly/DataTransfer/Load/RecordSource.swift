@@ -9,7 +9,8 @@ package struct RecordSource: ~Copyable {
     case tsv(TSVReader.Trust)
     /// Without a separator the first rows say which.
     case table(TableSeparator?)
-    case ndjson
+    case ndjson(isDeclared: Bool)
+    case consul
   }
 
   private var lines: LineReader
@@ -18,6 +19,7 @@ package struct RecordSource: ~Copyable {
   /// Nil before the first line.
   private var reader: (any RecordReader)?
   private var records = 0
+  private var hasWarned = false
   /// True during `check`, which may read the first line several times, in several formats.
   private var isChecking = false
   private let monitor: any ProgressMonitor
@@ -29,12 +31,13 @@ package struct RecordSource: ~Copyable {
     monitor: any ProgressMonitor
   ) {
     self.monitor = monitor
-    let named = RecordFormat(fileName: input.name)
+    let named = options.expectsJSON ? .ndjson : RecordFormat(fileName: input.name)
     lines = LineReader(input)
     hasHeader = options.hasHeader
     form =
       switch options.format ?? named {
-      case .ndjson: .ndjson
+      case .ndjson: .ndjson(isDeclared: options.format != nil)
+      case .consul: .consul
       case .tsv: .tsv(.declared)
       case nil where options.separator == nil: .tsv(.none)
       case .csv, nil: .table(options.separator)
@@ -44,14 +47,25 @@ package struct RecordSource: ~Copyable {
   var name: String { lines.name }
   var size: Int? { lines.size }
 
+  private var isJSON: Bool {
+    switch form {
+    case .ndjson, .consul: true
+    case .tsv, .table: false
+    }
+  }
+
   mutating func next() throws(CommandFailure) -> LoadRecord? {
     if reader == nil { reader = try begin() }
-    while let line = try lines.next() {
+    while let line = try nextInput() {
       do throws(RecordError) {
         guard let (key, value) = try record(on: line) else { continue }
         records += 1
         let record = LoadRecord(number: records - 1, key: key, value: value, end: mark)
         if record.number == 0 { warnIfHeader(record) }
+        if !isChecking, !hasWarned, let warning = reader?.warning {
+          hasWarned = true
+          monitor.warn("\(name): line \(lines.lines): \(warning)")
+        }
         return record
       } catch {
         throw failure(error.reason)
@@ -60,11 +74,18 @@ package struct RecordSource: ~Copyable {
     if let open = reader?.openLines, open > 0 {
       throw failure(RecordError.unclosed.reason, line: lines.lines + 1 - open)
     }
+    do throws(RecordError) { try reader?.finish() } catch { throw failure(error.reason) }
     return nil
   }
 
+  /// The next piece of input in which at most one record ends.
+  private mutating func nextInput() throws(CommandFailure) -> Bytes? {
+    guard form == .consul else { return try lines.next() }
+    return try lines.nextChunk(through: UInt8(ascii: "}"))
+  }
+
   private func warnIfHeader(_ first: LoadRecord) {
-    guard !isChecking, hasHeader == nil, form != .ndjson, first.resemblesHeader else { return }
+    guard !isChecking, hasHeader == nil, !isJSON, first.resemblesHeader else { return }
     monitor.warn(
       "\(name): line \(lines.lines) looks like a header, but is loaded as the key "
         + "'\(EscapedText.string(first.key))'; pass --header to skip it, or "
@@ -75,6 +96,8 @@ package struct RecordSource: ~Copyable {
   private mutating func record(
     on line: Bytes
   ) throws(RecordError) -> (key: Bytes, value: Bytes)? {
+    // A chunk can end inside a character or a string; the JSON scanner checks whole records.
+    guard form != .consul else { return try reader?.read(line, end: .none) }
     guard !lines.needsChecking || UTF8Text.isWellFormed(line) else {
       throw .notUnicode(line)
     }
@@ -103,6 +126,12 @@ package struct RecordSource: ~Copyable {
   }
 
   private mutating func begin() throws(CommandFailure) -> any RecordReader {
+    if form == .tsv(.none) || form == .ndjson(isDeclared: false),
+      ConsulRecord.beginsExport(try lines.preview())
+    {
+      form = .consul
+      note = "\(name) is read as a Consul export: its values are decoded from base64"
+    }
     switch form {
     case .tsv(let trust):
       return TSVReader(
@@ -110,7 +139,8 @@ package struct RecordSource: ~Copyable {
     case .table(let declared):
       let found = try findSeparator(declared)
       return TableReader(found, hasHeader: hasHeader)
-    case .ndjson: return NDJSONReader()
+    case .ndjson(let isDeclared): return NDJSONReader(isDeclared: isDeclared)
+    case .consul: return ConsulReader()
     }
   }
 
@@ -147,7 +177,7 @@ extension RecordSource {
       guard form == .tsv(.none) else { throw error }
       isHeaded = try settle(error, sizes)
     }
-    guard !isHeaded || hasHeader != nil || form == .tsv(.declared) || form == .ndjson else {
+    guard !isHeaded || hasHeader != nil || form == .tsv(.declared) || isJSON else {
       throw failure(
         "the row looks like a header: pass --header to skip it, or --no-header if it is data",
         line: 1)

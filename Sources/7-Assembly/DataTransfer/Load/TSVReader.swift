@@ -62,6 +62,9 @@ struct TSVReader: RecordReader {
   }
 
   private static func advice(_ line: Bytes) -> String {
+    if line.first == UInt8(ascii: "[") || ConsulRecord.matches(line) {
+      return "; for a Consul export, use --format consul"
+    }
     if line.first == UInt8(ascii: "{") { return "; for JSON input, use --format ndjson" }
     let isTable = line.contains { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ";") }
     return isTable ? "; for CSV input, use --format csv" : ""

@@ -10,12 +10,15 @@ struct ImportCommand: AsyncParsableCommand {
     discussion: """
       With a file, works like kvctl load, except that the default format is NDJSON.
 
-      --from-etcd copies all keys and their leases from an etcd cluster. --follow then replicates \
+      --from-etcd copies all keys and leases from an etcd cluster. --follow then replicates \
       changes until Ctrl-C. To cut over, stop the clients, stop the import, and restart the \
       clients against Quoin.
 
-      Keys that exist only in Quoin are kept. The import raises Quoin's revision far above \
-      etcd's. This discards Quoin's existing MVCC history.
+      The import ends by comparing both clusters, and succeeds only if nothing is missing. Keys \
+      that exist only in Quoin are reported and kept, unless you pass --prune.
+
+      The import raises Quoin's revision far above etcd's. This discards Quoin's existing MVCC \
+      history.
 
       Examples:
         kvctl import users.ndjson
@@ -28,6 +31,8 @@ struct ImportCommand: AsyncParsableCommand {
   var fromEtcd: String?
   @Flag(help: "Keep replicating changes from etcd until Ctrl-C.")
   var follow = false
+  @Flag(help: "Delete every key that etcd does not have, and replace leases with conflicting IDs.")
+  var prune = false
   @Option(help: ArgumentHelp("CA certificate that verifies etcd's certificate.", valueName: "file"))
   var etcdCacert: String?
   @Option(help: ArgumentHelp("Client certificate for etcd.", valueName: "file"))
@@ -45,6 +50,7 @@ struct ImportCommand: AsyncParsableCommand {
   func validate() throws {
     guard let fromEtcd else {
       guard !follow else { throw ValidationError("--follow needs --from-etcd.") }
+      guard !prune else { throw ValidationError("--prune needs --from-etcd.") }
       guard (etcdCacert ?? etcdCert ?? etcdKey ?? etcdUser) == nil else {
         throw ValidationError(
           "--etcd-user, --etcd-cacert, --etcd-cert and --etcd-key need --from-etcd.")
@@ -65,9 +71,7 @@ struct ImportCommand: AsyncParsableCommand {
   func run() async throws {
     guard let endpoint = fromEtcd.flatMap({ Endpoint($0) }) else {
       try SnapshotSource.rejectEtcdSnapshot(at: load.file)
-      var load = load
-      load.format = load.format ?? .ndjson
-      return try await load.run()
+      return try await load.run(expectsJSON: true)
     }
     let places = try load.access.resolve(load.endpoints)
     guard !places.contains(endpoint) else {
@@ -91,8 +95,8 @@ struct ImportCommand: AsyncParsableCommand {
         ? SignIn.nameAndPassword(text) : (text, Terminal.askSecret("etcd password for \(text): "))
       return EtcdSource.Login(user: user, password: password)
     }
-    let work = try await EtcdImport(
-      from: source, encryption: encryption, login: login, to: client,
+    var work = try await EtcdImport(
+      from: source, encryption: encryption, login: login, to: client, prunes: prune,
       monitor: TerminalMonitor())
     Interruption.watch()
     try await work.run(following: follow) { line in

@@ -6,7 +6,7 @@ internal import KeyValueClient
 
 struct LoadCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "load", abstract: "Bulk-load keys from a TSV, CSV or NDJSON file.",
+    commandName: "load", abstract: "Bulk-load keys from a TSV, CSV, NDJSON or Consul file.",
     discussion: """
       TSV: each line has a key, a tab and a value, as printed by kvctl ls --values. Both use \
       backslash escapes; write a backslash as \\\\.
@@ -16,6 +16,9 @@ struct LoadCommand: AsyncParsableCommand {
 
       NDJSON: one {"key":…,"value":…} object per line, with key_b64 and value_b64 for binary \
       data. A non-string value is stored as JSON.
+
+      Consul: the output of consul kv export, or the same records one per line. Values are decoded \
+      from base64; flags are dropped.
 
       If a key occurs twice, the last record wins.
 
@@ -37,7 +40,7 @@ struct LoadCommand: AsyncParsableCommand {
   @Argument(help: "Input file, or - for standard input.")
   var file: String = "-"
   @Option(
-    help: "Input format: tsv, csv or ndjson. Default: detected from the file name and content.")
+    help: "Input format: tsv, csv, ndjson or consul. Default: detected from name and content.")
   var format: RecordFormat?
   @Option(
     help: ArgumentHelp(
@@ -67,7 +70,10 @@ struct LoadCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws {
+  func run() async throws { try await run(expectsJSON: false) }
+
+  /// - Parameter expectsJSON: without --format, the input is JSON whatever its name.
+  func run(expectsJSON: Bool) async throws {
     let client = KeyValueClient(
       ClientConfiguration(
         toward: try access.resolve(endpoints), deadline: timeout.duration))
@@ -77,7 +83,8 @@ struct LoadCommand: AsyncParsableCommand {
     }
     var source = RecordSource(
       try TextInput(file, encoding: encoding),
-      RecordOptions(format: format, separator: separator, hasHeader: header))
+      RecordOptions(
+        format: format, separator: separator, hasHeader: header, expectsJSON: expectsJSON))
     Interruption.watch()
     let sizes = try await RecordSizes.of(client)
     do throws(CommandFailure) {

@@ -1,0 +1,34 @@
+internal import ClientProtocol
+internal import JSONText
+
+/// The error document of etcd's JSON gateway: `{"code":11,"message":"etcdserver: …"}`.
+enum EtcdErrorReply {
+  /// Nil if `body` is no such document.
+  /// - Parameter byStatus: what the HTTP status alone means.
+  static func read(_ body: [UInt8], from endpoint: Endpoint, byStatus: ClientError) -> ClientError?
+  {
+    var scanner = JSONScanner(body)
+    let message: String
+    do throws(JSONFault) {
+      message = try ReplyReader.member("message", &scanner) { scanner throws(JSONFault) in
+        try scanner.readString()
+      }
+    } catch {
+      return nil
+    }
+    // gRPC codes are too coarse, so etcd's own clients also match on the message.
+    let code: ClientError.Code =
+      switch message {
+      case "etcdserver: mvcc: required revision has been compacted": .compacted
+      case "etcdserver: mvcc: required revision is a future revision": .futureRevision
+      case "etcdserver: lease already exists": .leaseExists
+      default: byStatus.code
+      }
+    let shown = message.unicodeScalars.prefix(Limits.etcdMessageLength).filter {
+      $0.properties.generalCategory != .control
+    }
+    return ClientError(
+      code, "\(endpoint): \(String(String.UnicodeScalarView(shown)))", outcome: byStatus.outcome,
+      retryable: byStatus.retryable)
+  }
+}

@@ -1,0 +1,165 @@
+internal import AdminSupport
+internal import BinaryCodec
+internal import ClientProtocol
+internal import KeyValueClient
+
+/// Keeps a copy of each of the source's leases alive in the destination, with the same ID and TTL.
+///
+/// Only `renewContinuously` may run concurrently with other calls. In particular, keys must not be
+/// written during `synchronize`, which could revoke an ID that the source has just granted again.
+actor LeaseMirror {
+  private struct Copy {
+    let seconds: UInt64
+    /// Distinguishes successive copies with one ID.
+    let generation: Int
+    var renewal: ContinuousClock.Instant
+
+    /// Two renewals in a row can fail before the lease expires.
+    var interval: Duration { min(.seconds(seconds) / 3, Limits.leaseRenewal) }
+  }
+
+  private let source: EtcdSource
+  private let client: KeyValueClient
+  private let replacesConflicts: Bool
+  private var copies: [LeaseID: Copy] = [:]
+  private var generations = 0
+  /// Counts the copies that expired or were replaced. Each may have taken live keys with it.
+  private(set) var losses = 0
+
+  /// - Parameter replacesConflicts: revokes a different lease that has the ID of a source lease.
+  init(_ source: EtcdSource, _ client: KeyValueClient, replacesConflicts: Bool) {
+    self.source = source
+    self.client = client
+    self.replacesConflicts = replacesConflicts
+  }
+
+  var count: Int { copies.count }
+
+  /// Grants the leases that the source has gained, and revokes those that have ended there. etcd
+  /// has no events for leases, so they must be polled.
+  /// - Parameter comparingTTLs: also finds IDs that were granted again with another TTL, at the
+  ///   cost of a request for every lease.
+  func synchronize(comparingTTLs: Bool = false) async throws {
+    let listed = Set(try await source.leases().map { LeaseID($0) })
+    let ids = comparingTTLs ? listed.union(copies.keys) : listed.symmetricDifference(copies.keys)
+    _ = try await ids.concurrentMap { try await self.refresh($0) }
+  }
+
+  /// Grants those of the leases that have no copy yet.
+  /// - Returns: those that have ended in the source.
+  func grantMissing(_ ids: some Sequence<LeaseID> & Sendable) async throws -> Set<LeaseID> {
+    let missing = Array(Set(ids).filter { copies[$0] == nil })
+    let exists = try await missing.concurrentMap { try await self.refresh($0) }
+    return Set(zip(missing, exists).filter { !$0.1 }.map(\.0))
+  }
+
+  /// Makes the destination's lease match the source's, and returns whether it exists.
+  private func refresh(_ id: LeaseID) async throws -> Bool {
+    let seconds = try await source.timeToLive(of: id.number).map { min($0, Limits.leaseSeconds) }
+    if let copy = copies[id] {
+      if copy.seconds == seconds { return true }
+      // A TTL cannot be changed, so the lease is revoked and its keys are copied again.
+      if seconds != nil { losses += 1 }
+      try await revoke(id)
+    }
+    guard let seconds else { return false }
+    try await grant(id, seconds: seconds)
+    return true
+  }
+
+  private func revoke(_ id: LeaseID) async throws {
+    copies[id] = nil
+    do throws(ClientError) { try await client.revokeLease(id) } catch {
+      guard error.code == .leaseNotFound else { throw error }
+    }
+  }
+
+  private func grant(_ id: LeaseID, seconds: UInt64) async throws {
+    for _ in 0..<Limits.importAttempts {
+      let start = ContinuousClock.now
+      if try await !client.copyLease(id, seconds: seconds) {
+        guard let existing = try await client.lease(id) else { continue }
+        guard try await isCopy(existing, seconds: seconds) else {
+          guard replacesConflicts else { throw Self.conflict(id) }
+          losses += 1
+          try await revoke(id)
+          continue
+        }
+        guard try await client.renewLeases([id]).isEmpty else { continue }
+      }
+      generations += 1
+      var copy = Copy(seconds: seconds, generation: generations, renewal: start)
+      copy.renewal += copy.interval
+      copies[id] = copy
+      return
+    }
+    throw CommandFailure(
+      "cannot copy lease \(id.number): another client of this cluster keeps granting and "
+        + "revoking that ID; stop that client, and repeat the import")
+  }
+
+  private static func conflict(_ id: LeaseID) -> CommandFailure {
+    CommandFailure(
+      "lease \(id.number) from etcd has the same ID as a different lease in this cluster, so its "
+        + "keys would expire at the wrong time. Revoke the lease in this cluster, or let it "
+        + "expire, and repeat the import; --prune also replaces it")
+  }
+
+  /// Whether an earlier import granted the lease. Two Quoin clusters often use the same IDs.
+  private func isCopy(_ lease: LeaseView, seconds: UInt64) async throws -> Bool {
+    guard lease.duration == .seconds(seconds) else { return false }
+    for key in lease.keys.prefix(Limits.comparedLeaseKeys) {
+      if try await source.item(key)?.lease == lease.id.number { return true }
+      // The source may have deleted every key since. An imported key keeps its create revision,
+      // which lies far before the revision that wrote it here.
+      if let item = try await client.get(key),
+        item.modRevision.number >= item.createRevision.number + Limits.revisionGap
+      {
+        return true
+      }
+    }
+    return lease.keys.isEmpty
+  }
+
+  /// Renews the copies until the task is cancelled, because their holders still renew them only in
+  /// the source.
+  func renewContinuously(monitor: any ProgressMonitor) async throws {
+    var isFailing = false
+    while true {
+      try await Task.sleep(for: Limits.leaseScan)
+      let now = ContinuousClock.now
+      do throws(ClientError) {
+        try await renew(copies.compactMap { $0.value.renewal <= now ? $0.key : nil })
+        isFailing = false
+      } catch {
+        // A copy that expires meanwhile is counted as lost by the next successful renewal.
+        if !isFailing, !Task.isCancelled {
+          monitor.warn("retrying lease renewal: \(error.message)")
+        }
+        isFailing = true
+      }
+    }
+  }
+
+  /// Restarts the TTL of every copy, and thereby finds all that are lost.
+  func renewAll() async throws(ClientError) { try await renew(Array(copies.keys)) }
+
+  private func renew(_ ids: [LeaseID]) async throws(ClientError) {
+    for first in stride(from: 0, to: ids.count, by: Limits.renewedLeases) {
+      let sent = ids[first...].prefix(Limits.renewedLeases).compactMap { id in
+        copies[id].map { (id: id, copy: $0) }
+      }
+      guard !sent.isEmpty else { continue }
+      let start = ContinuousClock.now
+      let expired = Set(try await client.renewLeases(sent.map(\.id)))
+      for (id, copy) in sent where copies[id]?.generation == copy.generation {
+        if expired.contains(id) {
+          copies[id] = nil
+          losses += 1
+        } else {
+          copies[id]?.renewal = start + copy.interval
+        }
+      }
+    }
+  }
+}

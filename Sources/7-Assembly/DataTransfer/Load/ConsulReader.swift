@@ -1,0 +1,85 @@
+internal import AdminSupport
+internal import BinaryCodec
+
+/// Reads `ConsulRecord`s from JSON arrays or from a sequence of objects, in any layout. It holds
+/// one record at a time, so an export can have any size.
+struct ConsulReader: RecordReader {
+  /// Where the reader is, relative to the array around the records.
+  private enum Position { case outside, afterOpening, afterRecord, afterComma }
+
+  let openLines = 0
+  private(set) var warning: String?
+  private var position = Position.outside
+  private var object: [UInt8] = []
+  private var depth = 0
+  private var isInString = false
+  private var isEscaped = false
+  private var scope: [String]?
+
+  /// - Parameter chunk: has a closing brace only as its last byte.
+  mutating func read(
+    _ chunk: Bytes, end: LineReader.End
+  ) throws(RecordError) -> (key: Bytes, value: Bytes)? {
+    var rest = chunk
+    while object.isEmpty, let byte = rest.first, try !beginsRecord(byte) { rest.removeFirst() }
+    guard !rest.isEmpty else { return nil }
+    for byte in rest { trackNesting(byte) }
+    object += rest
+    guard object.count <= Limits.lineBytes else {
+      throw RecordError(
+        "a record is longer than \(Limits.lineBytes) bytes; check that this is the right file")
+    }
+    guard depth == 0 else { return nil }
+    let record = try ConsulRecord(object[...])
+    object = []
+    if position != .outside { position = .afterRecord }
+    guard record.scope == scope ?? record.scope else {
+      throw RecordError(
+        "the records belong to several Consul namespaces or partitions, whose keys could overwrite "
+          + "each other; export and load each one separately")
+    }
+    scope = record.scope
+    if warning == nil, let flags = record.flags, flags != 0 {
+      warning =
+        "\(WriteBatch.Write.quoted(record.key)) has the Consul flags \(flags); Quoin has no flags, "
+        + "so those of all keys are dropped"
+    }
+    return (record.key, record.value)
+  }
+
+  func finish() throws(RecordError) {
+    guard object.isEmpty, position == .outside else {
+      throw RecordError("the Consul export is truncated; export it again")
+    }
+  }
+
+  /// Takes a byte between records.
+  private mutating func beginsRecord(_ byte: UInt8) throws(RecordError) -> Bool {
+    switch (Unicode.Scalar(byte), position) {
+    case (" ", _), ("\t", _), ("\r", _), ("\n", _): break
+    case ("{", .outside), ("{", .afterOpening), ("{", .afterComma): return true
+    case ("[", .outside): position = .afterOpening
+    case (",", .afterRecord): position = .afterComma
+    case ("]", .afterOpening), ("]", .afterRecord): position = .outside
+    default:
+      throw RecordError(
+        "unexpected '\(EscapedText.string([byte] as Bytes))' between records; a Consul export is a "
+          + "JSON array of objects")
+    }
+    return false
+  }
+
+  private mutating func trackNesting(_ byte: UInt8) {
+    if isEscaped {
+      isEscaped = false
+    } else if byte == UInt8(ascii: "\"") {
+      isInString.toggle()
+    } else if isInString {
+      isEscaped = byte == UInt8(ascii: "\\")
+    } else if byte == UInt8(ascii: "{") {
+      depth += 1
+    } else if byte == UInt8(ascii: "}") {
+      depth -= 1
+    }
+  }
+}

@@ -1,0 +1,92 @@
+internal import BinaryCodec
+internal import JSONText
+
+/// One object of `consul kv export`, or of Consul's `GET /v1/kv/?recurse`, which capitalizes the
+/// field names. Its value is in base64.
+struct ConsulRecord {
+  let key: Bytes
+  let value: Bytes
+  /// Nil if the field is missing.
+  let flags: UInt64?
+  /// Consul Enterprise's partition and namespace, within which a key is unique.
+  let scope: [String]
+  private let hasOtherFields: Bool
+
+  static let ambiguity =
+    "the record looks like Consul's, whose values are in base64: pass --format consul to decode "
+    + "them, or --format ndjson to store them as they are"
+
+  private static let fields = [
+    "key", "value", "flags", "partition", "namespace", "createindex", "lockindex", "modifyindex",
+    "session",
+  ]
+
+  init(_ object: Bytes) throws(RecordError) {
+    var scanner = JSONScanner(object)
+    var (key, encoded, flags) = (Bytes?.none, Bytes?.none, UInt64?.none)
+    var (scope, hasOtherFields) = (["default", "default"], false)
+    do throws(JSONFault) {
+      try scanner.beginObject()
+      while let name = try scanner.nextMember()?.lowercased() {
+        switch name {
+        case "key":
+          guard key == nil else { throw .expected("only one key", at: scanner.offset) }
+          key = try scanner.readBytes()
+        case "value":
+          guard encoded == nil else { throw .expected("only one value", at: scanner.offset) }
+          encoded = try scanner.readNull() ? [] : try scanner.readBytes()
+        case "flags": flags = try scanner.readUInt64()
+        case "partition": scope[0] = try scanner.readString()
+        case "namespace": scope[1] = try scanner.readString()
+        default:
+          hasOtherFields = hasOtherFields || !Self.fields.contains(name)
+          try scanner.skipValue()
+        }
+      }
+      try scanner.finish()
+    } catch {
+      throw RecordError("\(error.description) of the record")
+    }
+    guard let key else { throw RecordError(#"missing field "key""#) }
+    guard !key.isEmpty else { throw .emptyKey }
+    guard let encoded else { throw RecordError(#"missing field "value""#) }
+    guard let value = Base64.decode(encoded) else {
+      throw RecordError(
+        "the value of \(WriteBatch.Write.quoted(key)) is not base64, as in a Consul export; to "
+          + "store values as they are, put each record on one line and pass --format ndjson")
+    }
+    self.key = key
+    self.value = value[...]
+    self.flags = flags
+    self.scope = scope.map { $0.isEmpty ? "default" : $0 }
+    self.hasOtherFields = hasOtherFields
+  }
+
+  /// Whether Consul could have written the object.
+  static func matches(_ object: Bytes) -> Bool {
+    guard let record = try? ConsulRecord(object) else { return false }
+    return record.flags != nil && !record.hasOtherFields
+  }
+
+  /// Whether an input begins with an empty array, or with one whose first object has only Consul's
+  /// fields. The object may be cut off after `flags`.
+  static func beginsExport(_ start: Bytes) -> Bool {
+    var (scanner, hasFlags) = (JSONScanner(start), false)
+    do throws(JSONFault) {
+      try scanner.beginArray()
+      guard try scanner.nextElement() else {
+        try scanner.finish()
+        return true
+      }
+      try scanner.beginObject()
+      while let name = try scanner.nextMember()?.lowercased() {
+        guard fields.contains(name) else { return false }
+        if name == "flags" { hasFlags = try scanner.peek() == .number }
+        try scanner.skipValue()
+      }
+      return hasFlags
+    } catch {
+      return hasFlags
+    }
+  }
+}
