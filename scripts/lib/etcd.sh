@@ -54,3 +54,19 @@ fetch_etcd() {
     die "cannot fetch etcd from Debian (${etcd_suites[*]}): check the mirror, and update debian-archive-keyring"
   printf '%s\n' "$cache/bin"
 }
+
+# Replaces the shell with the Python script $1. Unless the other arguments have --etcd and
+# --programs, it fetches etcd, builds Quoin, and adds those options.
+run_with_etcd() {
+  local script=$1 directory
+  shift
+  if [[ " $* " != *" --etcd"[\ =]* ]]; then
+    directory=$(fetch_etcd)
+    set -- --etcd "$directory/etcd" "$@"
+  fi
+  if [[ " $* " != *" --programs"[\ =]* ]]; then
+    build_programs kvctl kvnode
+    set -- --programs "${programs:?source house.sh first}" "$@"
+  fi
+  exec python3 -B "$script" "$@"
+}
