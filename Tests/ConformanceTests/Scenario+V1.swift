@@ -162,6 +162,8 @@ extension Scenario {
 
   /// Through any protocol, except for the steps that only /v1 has.
   func members() async throws {
+    // It would invalidate the credentials that the scenarios share, so only without users.
+    if !target.isSecure { try await rootHTTP.call("POST", "/v1/auth/revoke-tokens") }
     let (path, id) = ("/v1/cluster/members", 100 + (Int(name.dropFirst(5)) ?? 0))
     // The new member never runs: its address is a listener that closes every connection.
     let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)

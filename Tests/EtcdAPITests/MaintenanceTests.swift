@@ -36,6 +36,15 @@ struct MaintenanceTests {
     #expect(!client.ask("/maintenance/alarm", #"{"alarm":"CORRUPT"}"#).contains("alarms"))
   }
 
+  @Test("Status reports the memory in use and its limit, and a full disk")
+  func status() {
+    let status = client.ask("/maintenance/status", "{}")
+    #expect(status.contains(#""dbSize":"300""#) && status.contains(#""dbSizeQuota":"4000""#))
+    #expect(!status.contains("errors"))
+    client.port.remarks = [NodeStatus.diskFullRemark]
+    #expect(client.ask("/maintenance/status", "{}").contains("has a full disk"))
+  }
+
   @Test("a snapshot is padded to 512 bytes and ends with its SHA-256")
   func snapshot() throws {
     let wire = try Wire()

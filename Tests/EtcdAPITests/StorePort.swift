@@ -33,9 +33,11 @@ final class StorePort: CallPort, EtcdPort {
   var snapshotChunks: [[UInt8]] = []
   private(set) var snapshotsSent = 0
 
-  var view: StoreView {
+  let memory: (used: UInt64, limit: UInt64) = (300, 4000)
+
+  var view: ProtectedView {
     beforeView()
-    return store.view()
+    return ProtectedView(store.view())
   }
 
   func offload<Value: Sendable>(
@@ -51,7 +53,7 @@ final class StorePort: CallPort, EtcdPort {
     mutating func next() -> [UInt8]? { rest.popFirst() }
   }
 
-  func snapshot() -> (any SnapshotContent)? { Chunks(rest: snapshotChunks[...]) }
+  func snapshot(of view: StoreView) -> (any SnapshotContent)? { Chunks(rest: snapshotChunks[...]) }
   func didSendSnapshot() { snapshotsSent += 1 }
 
   var stamp: ReplyStamp {
@@ -71,20 +73,21 @@ final class StorePort: CallPort, EtcdPort {
 
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
     beforeRequest(call.request)
-    let body = perform(call.request)
+    let body = perform(call.request, as: call.caller)
     receiver.deliver(ClientReply(stamp: stamp, body: body), tag: tag)
     for watch in watches { watch.look() }
   }
 
   /// A write of another client.
   func apply(_ operation: Command.Operation) {
-    _ = perform(.write(Command(operation).encoded()[...]))
+    _ = perform(.write(Command(operation).encoded()[...]), as: store.asksWhoCalls ? .cluster : nil)
   }
 
-  private func perform(_ request: ClientRequest) -> ClientReply.Body {
+  private func perform(_ request: ClientRequest, as caller: Caller?) -> ClientReply.Body {
     do throws(StoreRefusal) {
       switch request {
-      case .write(let bytes):
+      case .write(let command):
+        let bytes = caller.map { Command.signed(command, by: $0) } ?? command
         return .written(store.apply(bytes, at: store.appliedIndex.next, time: store.appliedTime))
       case .read(let query, _): return .range(try store.read(query))
       case .examine(.lease(let id, let key), _):

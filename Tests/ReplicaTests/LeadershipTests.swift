@@ -89,6 +89,37 @@ struct LeadershipTests {
     for write in writes { #expect(trio.isWritten(leader, write)) }
   }
 
+  @Test("a transfer to a witness is rejected, at the leader and through a follower")
+  func witness() {
+    var (trio, leader, followers) = Trio.led()
+    trio.kill(followers[0])
+    trio.start(followers[0]) { $0.isWitness = true }
+    trio.pass(.milliseconds(300))
+    let term = trio[leader].replica.core.term
+    for node in 1...3 {
+      let tag = trio.call(node, .transferLeadership(to: NodeID(UInt64(followers[0]))))
+      trio.pass(.milliseconds(400))
+      #expect(trio.error(node, tag)?.message.contains("witness") == true)
+    }
+    trio.kill(followers[1])
+    trio.pass(.seconds(1))
+    let tag = trio.call(leader, .transferLeadership(to: nil))
+    trio.pass(.milliseconds(400))
+    #expect(trio.error(leader, tag)?.code == .badRequest)
+    #expect(trio.leader == leader && trio[leader].replica.core.term == term)
+  }
+
+  @Test("a transfer to a node that has just become fit succeeds")
+  func justFit() {
+    var (trio, leader, followers) = Trio.led()
+    trio.step(followers[0], .diskFull(true))
+    trio.pass(.milliseconds(300))
+    trio.step(followers[0], .diskFull(false))
+    _ = trio.call(leader, .transferLeadership(to: NodeID(UInt64(followers[0]))))
+    trio.pass(.seconds(1))
+    #expect(trio.leader == followers[0])
+  }
+
   @Test("pitfall 44: a transfer to a dead node fails in time, and the leader goes on")
   func deadTarget() {
     var (trio, leader, followers) = Trio.led()

@@ -126,6 +126,22 @@ struct LeaseTests {
     #expect(trio[leader].replica.core.isLeader == false || hasKey(trio, leader))
   }
 
+  @Test("its time stands still while full disks block renewals", arguments: [true, false])
+  func fullDisks(isLeaderFull: Bool) throws {
+    var (trio, leader, followers) = raised()
+    _ = try grant(&trio, leader, 2000)
+    let full = isLeaderFull ? [1, 2, 3] : followers
+    for isFull in [true, false] {
+      for number in followers + [leader] where full.contains(number) {
+        trio[number].storage.isHeld = isFull
+        trio.step(number, .diskFull(isFull))
+      }
+      trio.pass(isFull ? .seconds(4) : .milliseconds(100))
+    }
+    let life = life(&trio) { leader }
+    #expect(life >= .milliseconds(1200) && life <= .milliseconds(3000), "\(life)")
+  }
+
   @Test("the clock that counts is the leader's monotonic one: no date ends a lease")
   func dates() throws {
     var (trio, leader, _) = raised()

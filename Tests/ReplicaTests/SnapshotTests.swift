@@ -118,6 +118,28 @@ struct SnapshotTests {
     #expect(trio.reply(leader, again) != nil && trio.error(leader, again) == nil)
   }
 
+  @Test("a request fails at once, and names the node, if that node's disk is full")
+  func fullDisk() {
+    var (trio, leader, followers) = Trio.led()
+    for number in followers + [leader] {
+      trio[number].storage.isHeld = true
+      trio.step(number, .diskFull(true))
+    }
+    let tag = trio.call(followers[0], .takeSnapshot, timeout: 60_000)
+    let error = trio.error(followers[0], tag)
+    #expect(error?.code == .diskFull && error?.retryable == false)
+    #expect(error?.message.contains("node \(leader)") == true)
+  }
+
+  @Test("a request fails soon if the followers do not store its mark")
+  func uncommittedMark() {
+    var (trio, leader, followers) = Trio.led()
+    for number in followers { trio[number].storage.isHeld = true }
+    let tag = trio.call(leader, .takeSnapshot, timeout: 60_000)
+    trio.pass(.seconds(6))
+    #expect(trio.error(leader, tag)?.message.contains("disks that are full") == true)
+  }
+
   @Test("a mark is proposed by itself when enough was applied")
   func due() {
     var (trio, leader, _) = Trio.led { $0.limits.markEntriesLeast = 10 }

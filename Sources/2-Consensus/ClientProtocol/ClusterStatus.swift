@@ -112,6 +112,8 @@ extension NodeStatus {
   package static let diskFullRemark = "has a full disk, and rejects writes while it leads"
   package static let memoryFullRemark = "is at its memory.limit, and rejects puts while it leads"
   package static let diskHungRemark = "has a disk that does not respond; check the storage device"
+  package static let snapshotFailedRemark =
+    "could not write its latest snapshot; check its log and its free disk space"
 
   /// Begins the remark of a node whose peers do not accept it.
   package static let rejectedRemark = "is rejected by"

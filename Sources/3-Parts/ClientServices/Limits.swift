@@ -9,6 +9,8 @@ enum Limits {
   static let synchronizeTimeout = TimeSpan.seconds(3)
   /// Checks of one credential. Each but the first follows a concurrent change of users or roles.
   static let authenticationAttempts = 3
+  /// Users whose tokens one log entry revokes: the most changes that a command may have.
+  static let tokensRevokedAtOnce = 1000
   /// The pause before a step is repeated while the cluster has no leader.
   static let retryDelay = TimeSpan.milliseconds(100)
   /// A lock waiter reads the queue at least so often, to notice that its own key is gone.

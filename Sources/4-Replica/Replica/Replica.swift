@@ -116,6 +116,7 @@ package struct Replica: Sendable {
       for ticket in statuses.expired(at: state.now) { respondWithStatus(ticket) }
     }
     snapshots.passDeadlines(&state)
+    snapshots.failBlockedRequests(&requests, &state)
     upkeep.passDeadlines(&state)
   }
 
@@ -230,7 +231,7 @@ package struct Replica: Sendable {
   private mutating func dispatchHandoffs() {
     while let handoff = requests.takeHandoff() {
       switch handoff {
-      case .snapshot: snapshots.proposeMark(&state)
+      case .snapshot: snapshots.request(&state)
       case .level(let ticket, let level): members.raiseLevel(to: level, ticket, &requests, &state)
       case .status(let ticket):
         let id = requests.remoteID(of: ticket)

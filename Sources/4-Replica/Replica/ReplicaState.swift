@@ -20,6 +20,8 @@ package struct ReplicaState: Sendable {
   var diskIsFull = false
   /// A write has been waiting for the disk, or for room on it, for several seconds.
   var diskIsHung = false
+  /// The latest attempt to write a snapshot failed.
+  var hasSnapshotFailed = false
   var memoryIsShort = false
   var diskBytes: UInt64 = 0
   /// Authentication is enabled, and the node has had no leader for so long that it may have missed

@@ -66,6 +66,12 @@ package final class UserAuthenticator: Authenticator {
   package func hasUser(_ name: String) -> Bool { rights?.entry(of: name) != nil }
 
   /// See `Authenticator`.
+  package func password(of user: String) -> (record: PasswordRecord, number: UInt64)? {
+    guard let entry = rights?.entry(of: user), let record = entry.password else { return nil }
+    return (record, entry.number)
+  }
+
+  /// See `Authenticator`.
   package func claimedUser(in credential: Credential) -> String? {
     switch credential {
     case .certificate(let name): name

@@ -16,15 +16,16 @@ package protocol EtcdPort: AnyObject {
   var leader: NodeID? { get }
   /// Whether clients are served over TLS alone.
   var isEncrypted: Bool { get }
-  /// The node's state, at least as new as its last response. It checks no permission: a request
-  /// through `Services` must have done that.
-  var view: StoreView { get }
+  /// The node's state, at least as new as its last response.
+  var view: ProtectedView { get }
+  /// The bytes that count against `memory.limit`, and that limit.
+  var memory: (used: UInt64, limit: UInt64) { get }
 
   /// Runs `work` on another thread, and then `completion` where the server runs.
   func offload<Value: Sendable>(
     _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void)
-  /// The node's state as a snapshot file; nil if the state cannot be trusted.
-  func snapshot() -> (any SnapshotContent)?
+  /// A view that has just been opened, as a snapshot file; nil if the state cannot be trusted.
+  func snapshot(of view: StoreView) -> (any SnapshotContent)?
   /// A client has been sent a whole snapshot.
   func didSendSnapshot()
 }

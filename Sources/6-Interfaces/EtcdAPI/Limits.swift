@@ -110,6 +110,12 @@ enum Limits {
   static let configuredProgress: ClosedRange<UInt32> = 100...3_600_000
   /// How often `Health/Watch` looks for a change.
   static let healthInterval = TimeSpan.milliseconds(250)
+  /// How often, and how many times, a member call reads the membership while a change completes:
+  /// three seconds, in which an election fits.
+  static let membershipInterval = TimeSpan.milliseconds(20)
+  static let membershipReads = 150
+  /// The share of the leader's log, in percent, that a learner needs to be promoted, as in etcd.
+  static let learnerReadyPercent: UInt64 = 90
   /// Longest time of a lease, in seconds.
   static let leaseSeconds: Int64 = 9_000_000_000
   /// A lease that the lock and election services make by themselves, in seconds.

@@ -67,6 +67,46 @@ extension EndToEnd {
       }
     }
 
+    @Test(
+      "with every disk full, a renewed lease survives and a snapshot is saved", arguments: [1, 3])
+    func leaseAndSnapshot(nodes: Int) async throws {
+      try await Cluster.use(nodes: nodes, starting: false) { cluster in
+        try await cluster.create()
+        let disks = try cluster.ids.map { try SmallDisk(at: cluster.directory($0), megabytes: 140) }
+        for id in cluster.ids { try cluster.start(id) }
+        try await cluster.serves()
+        defer { for id in cluster.ids { try? cluster.kill(id) } }
+        let node = cluster.endpoint(1)
+        @Sendable func post(_ path: String, _ body: String) throws -> String {
+          try RawConnection(node).exchange(.post("/v3/" + path, body))?.text ?? ""
+        }
+        _ = try post("lease/grant", #"{"ID":7,"TTL":6}"#)
+        let holder = Task {
+          while (try? await Task.sleep(for: .milliseconds(500))) != nil {
+            _ = try? post("lease/keepalive", #"{"ID":7}"#)
+          }
+        }
+        defer { holder.cancel() }
+        _ = try await fill(cluster, "s")
+        let fullSince = ContinuousClock.now
+        try await refusesForSpace(cluster)
+        let file = cluster.folder.path + "/full.snap"
+        let saved = try await cluster.ctl("snapshot", "save", file, "--timeout", "10s")
+        #expect(saved.code == 0 && saved.errors.contains("is full"), "\(saved)")
+        #expect(try await cluster.kvctl(["snapshot", "verify", file]).code == 0)
+        let kept = try await cluster.ctl("snapshot", "save", "--timeout", "10s")
+        #expect(kept.code != 0 && kept.errors.contains("is full"), "\(kept)")
+        // The outage has to be longer than the lease.
+        try await Task.sleep(until: fullSince + .seconds(7))
+        for disk in disks { try disk.grow() }
+        _ = try await eventually("writes are taken again") {
+          try? await cluster.client.put("afterwards", "x", ifUnknown: .sendAgain)
+        }
+        #expect(try post("lease/timetolive", #"{"ID":7}"#).contains(#""grantedTTL":"6""#))
+        for id in cluster.ids { try? cluster.kill(id) }
+      }
+    }
+
     private func refusesForSpace(_ cluster: Cluster) async throws {
       _ = try await eventually("node 1 says that its disk is full") {
         let connection = try RawConnection(cluster.endpoint(1))

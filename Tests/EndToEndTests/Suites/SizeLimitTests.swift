@@ -22,7 +22,7 @@ extension EndToEnd {
         "compact", "login", "snapshot", "vip/announce", "auth/enable", "auth/disable",
         "users/{name}/revoke", "roles/{name}/forbid", "addresses/{address}/move", "cluster/join",
         "cluster/ca", "cluster/upgrade", "cluster/leader/transfer", "cluster/members/{id}/promote",
-        "cluster/members/{id}/demote", "cluster/members/{id}/undrain",
+        "cluster/members/{id}/demote", "cluster/members/{id}/undrain", "auth/revoke-tokens",
       ].map { "POST /v1/\($0)" }
       + [
         "{key}", "watch", "kv/range", "kv/deleterange", "kv/compaction", "lease/revoke",

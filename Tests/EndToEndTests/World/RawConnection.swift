@@ -18,6 +18,13 @@ final class RawConnection {
             + "Content-Length: \(value.utf8.count)\r\n\r\n" + value).utf8))
     }
 
+    static func post(_ path: String, _ body: String) -> Request {
+      Request(
+        bytes: Array(
+          ("POST \(path) HTTP/1.1\r\nHost: localhost\r\n"
+            + "Content-Length: \(body.utf8.count)\r\n\r\n" + body).utf8))
+    }
+
     static let metrics = Request(
       bytes: Array("GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8))
 

@@ -90,6 +90,11 @@ final class TrioPort: AuditSink, Authenticator {
   func isRoot(_ caller: Caller) -> Bool { replica.store.rights.isRoot(caller) }
   func hasUser(_ name: String) -> Bool { replica.store.rights.entry(of: name) != nil }
 
+  func password(of user: String) -> (record: PasswordRecord, number: UInt64)? {
+    guard let entry = replica.store.rights.entry(of: user) else { return nil }
+    return entry.password.map { ($0, entry.number) }
+  }
+
   func claimedUser(in credential: Credential) -> String? {
     guard case .basic(let text) = credential else { return nil }
     return String(decoding: text.prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self)

@@ -189,5 +189,6 @@ def call_destructive_operations(call: Caller) -> None:
     member = {"id": 4, "peer": "127.0.0.1:7394", "client": "127.0.0.1:7384", "disk": "d1f2e"}
     call("addMember", body=member | {"learner": True})
     call("removeMember", 4)
+    call("revokeTokens")
     call("disableAuth")
     call("enableAuth")

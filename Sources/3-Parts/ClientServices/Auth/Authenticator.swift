@@ -48,6 +48,14 @@ package protocol Authenticator: AnyObject {
 
   func hasUser(_ name: String) -> Bool
 
+  /// The user's stored password and its number (`UserView.password`); nil if there is none.
+  func password(of user: String) -> (record: PasswordRecord, number: UInt64)?
+
   /// The user that a credential claims to be of, unverified.
   func claimedUser(in credential: Credential) -> String?
+}
+
+extension Authenticator {
+  /// For an authenticator whose users have no passwords.
+  package func password(of user: String) -> (record: PasswordRecord, number: UInt64)? { nil }
 }

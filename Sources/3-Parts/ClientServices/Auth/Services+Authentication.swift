@@ -46,6 +46,30 @@ extension Services {
     }
   }
 
+  /// Checks a caller again, against this node's current users, and records a denial in the audit
+  /// log. It is for responses that the replica does not authorize and that are made some time after
+  /// `authenticate`.
+  /// - Returns: nil if the caller still has the role.
+  package func denial(
+    of caller: Caller?, as role: RequiredRole, for action: @autoclosure () -> String
+  ) -> ClientError? {
+    guard requiresAuthentication, role != .anonymous, let refusal = refusal(of: caller, as: role)
+    else { return nil }
+    let error = ClientError(refusal)
+    guard !isPremature(.failed(error), for: caller) else { return .noUsers }
+    recordDenial(error, of: action(), to: caller?.name)
+    return error
+  }
+
+  private func refusal(of caller: Caller?, as role: RequiredRole) -> StoreRefusal? {
+    guard let caller, let authenticator else { return .notSignedIn }
+    guard case .user(let name, let password) = caller else { return nil }
+    guard authenticator.hasUser(name),
+      password == 0 || authenticator.password(of: name)?.number == password
+    else { return .signInAgain }
+    return role == .user || authenticator.isRoot(caller) ? nil : .forbidden(.everything)
+  }
+
   /// Whether authentication is enabled. A client that expects it may know of a change that this
   /// node has yet to apply.
   package func checkRequirement(expected: Bool, _ completion: @escaping (Bool) -> Void) {

@@ -8,6 +8,9 @@ extension RequestContext {
   ) {
     let afterAllKeys = Bytes(repeating: .max, count: SizeLimits.boundBytes)
     submit(.examine(.lease(lease, keysAfter: afterAllKeys), consistency), as: .cluster) { reply in
+      if let denial = self.services.denial(of: self.caller, as: .user, for: "look") {
+        return completion(.failure(denial))
+      }
       guard case .found(.lease(let found, _)) = reply.body else {
         return completion(.failure(reply.body.failure))
       }

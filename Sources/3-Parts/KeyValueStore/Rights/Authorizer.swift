@@ -94,7 +94,7 @@ struct Authorizer {
 
 extension StoreView {
   /// - Returns: nil when the caller may do everything.
-  private func authorizer(for caller: Caller?) throws(StoreRefusal) -> Authorizer? {
+  func authorizer(for caller: Caller?) throws(StoreRefusal) -> Authorizer? {
     guard rights.isEnabled else { return nil }
     guard let caller else { throw .notSignedIn }
     guard case .user(let name, let password) = caller else { return nil }

@@ -116,6 +116,7 @@ struct StatusCollector: Sendable {
     if let addressProblem { status.remarks.append(addressProblem) }
     if node.diskIsFull { status.remarks.append(NodeStatus.diskFullRemark) }
     if node.diskIsHung, !node.diskIsFull { status.remarks.append(NodeStatus.diskHungRemark) }
+    if node.hasSnapshotFailed { status.remarks.append(NodeStatus.snapshotFailedRemark) }
     status.makesBackups = node.settings.makesBackups
     if node.memoryIsShort { status.remarks.append(NodeStatus.memoryFullRemark) }
     if let backupFault { status.remarks.append("cannot make backups: \(backupFault.prefix(200))") }

@@ -39,13 +39,10 @@ extension ClientError {
     .starting, "this node's state is corrupt and is being replaced; use another node")
   static let diskFull = transient(
     .diskFull, "the leader's disk is full; nothing was lost, and writes resume once there is space")
-  static let snapshotFailed = transient(
-    .diskFull,
-    """
-    the snapshot could not be written; see the node's log for the cause, free up disk space if \
-    needed, and retry
-    """
-  )
+  static let snapshotNotCommitted = unknown(
+    .timeout,
+    "the snapshot has not begun, because a majority of the voters is not storing log entries; see "
+      + "`kvctl status` for disks that are full or do not respond")
   static let needsSubscription = badRequest("a watch must be sent as a streaming request")
   static let namesCaller = badRequest("a client cannot specify the caller of a command")
   static let logReplaced = unknown(
@@ -57,6 +54,20 @@ extension ClientError {
       .notLeader,
       "this node is not the leader; send the request to the leader (see `kvctl status`)",
       leader: leader)
+  }
+
+  // These two are not retryable, because clients would retry silently until somebody frees space.
+  static func snapshotDiskFull(_ node: NodeID) -> Self {
+    ClientError(
+      .diskFull, "node \(node.number) cannot write a snapshot: its disk is full; free up space",
+      outcome: .notApplied, retryable: false)
+  }
+
+  static func snapshotFailed(_ node: NodeID) -> Self {
+    ClientError(
+      .diskFull,
+      "node \(node.number) could not write the snapshot; see its log for the cause, and free up "
+        + "disk space if needed", outcome: .notApplied, retryable: false)
   }
 
   static func memoryFull(at level: Level) -> Self {
@@ -139,6 +150,14 @@ extension ClientError {
 
   static func notVoter(_ node: NodeID) -> Self {
     badRequest("node \(node.number) is not a voter: see `kvctl member ls`")
+  }
+
+  /// - Parameter target: nil if the leader was to choose.
+  static func unfitSuccessor(_ target: NodeID?) -> Self {
+    badRequest(
+      (target.map { "node \($0.number)" } ?? "every reachable follower")
+        + " would give up leadership at once: it is a witness, is drained, has a full or slow "
+        + "disk, or cannot hold the virtual IP; see `kvctl status` for a node that can lead")
   }
 
   static func transferUnconfirmed(by target: NodeID) -> Self {

@@ -34,6 +34,8 @@ struct Requests: Sendable {
   /// Long reads in progress on another thread.
   private var scans = 0
   private var handoffs: [Handoff] = []
+  /// Leadership transfers whose `SuccessorCheck` is pending.
+  private var pendingTransfers: [(ticket: Ticket, target: NodeID?, start: Instant)] = []
   private var newestSnapshot = LogIndex.zero
   /// Of the newest write that a leader has acknowledged through this node, which may not have
   /// applied it yet.
@@ -96,7 +98,7 @@ struct Requests: Sendable {
       calls.move(ticket, to: .snapshotting(node.core.log.last.index.next))
       handoffs.append(.snapshot)
     case .transferLeadership(let target) where node.core.isLeader:
-      transfer(ticket, to: target, &node)
+      transfer(ticket, to: target, since: node.now, &node)
     case .changeMembership(let change) where node.core.isLeader:
       calls.move(ticket, to: .offered)
       node.queue.inputs.append(.changeMembership(change, ticket))
@@ -380,9 +382,19 @@ struct Requests: Sendable {
 
   // MARK: Administration
 
-  private mutating func transfer(_ ticket: Ticket, to target: NodeID?, _ node: inout ReplicaState) {
+  private mutating func transfer(
+    _ ticket: Ticket, to target: NodeID?, since start: Instant, _ node: inout ReplicaState
+  ) {
+    guard node.core.isLeader else { return enqueue(ticket, &node) }
     if let target, node.core.membership?.isVoter(target) != true {
       return fail(ticket, .notVoter(target), &node)
+    }
+    switch SuccessorCheck(of: target, since: start, &node) {
+    case .accepted: break
+    case .rejected: return fail(ticket, .unfitSuccessor(target), &node)
+    case .pending:
+      calls.move(ticket, to: .offered)
+      return pendingTransfers.append((ticket, target, start))
     }
     if let target, target == node.settings.id {
       return finish(ticket, .transferred(to: target), &node)
@@ -419,9 +431,9 @@ struct Requests: Sendable {
     }
   }
 
-  mutating func snapshotFailed(_ node: inout ReplicaState) {
+  mutating func failSnapshots(_ error: ClientError, _ node: inout ReplicaState) {
     for (ticket, call) in calls.all where call.awaitedSnapshot != nil {
-      fail(ticket, .snapshotFailed, &node)
+      fail(ticket, error, &node)
     }
   }
 
@@ -448,6 +460,12 @@ struct Requests: Sendable {
     if !expired.isEmpty { waitingReads.removeAll { calls.stage(of: $0.ticket) == nil } }
     if let leader = deposed.successor(at: node.now) { resolveForwarded(newLeader: leader, &node) }
     if node.now >= nextRetry { retryQueued(&node) }
+    guard !pendingTransfers.isEmpty else { return }
+    let pending = pendingTransfers
+    pendingTransfers = []
+    for (ticket, target, start) in pending where calls.stage(of: ticket) == .offered {
+      transfer(ticket, to: target, since: start, &node)
+    }
   }
 
   /// The node stops.

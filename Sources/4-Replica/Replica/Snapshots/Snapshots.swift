@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
 internal import PeerProtocol
@@ -12,6 +13,9 @@ struct Snapshots: Sendable {
   /// Received states, until the next step of consensus installs one.
   private(set) var received: [(SnapshotDescriptor, Store)] = []
 
+  /// The first index that the mark for a client's request can have, until that index is committed.
+  private var requestedMark: (index: LogIndex, deadline: Instant)?
+
   var newestMark: StateMark? { marking.newest }
 
   func nextDeadline(_ node: inout ReplicaState) -> Instant {
@@ -21,6 +25,26 @@ struct Snapshots: Sendable {
   mutating func passDeadlines(_ node: inout ReplicaState) {
     if node.now >= repairer.nextDeadline { repairer.timedOut(&node) }
     if let deadline = idleDeadline(&node), node.now >= deadline { proposeMark(&node) }
+  }
+
+  // MARK: Requests
+
+  /// A client wants a snapshot.
+  mutating func request(_ node: inout ReplicaState) {
+    node.hasSnapshotFailed = false
+    requestedMark = requestedMark ?? (node.core.log.last.index.next, node.now + Fitness.hangTimeout)
+    proposeMark(&node)
+  }
+
+  /// Responds early to requests that wait for a disk. This needs no timer: a node hears of its own
+  /// full disk, and a leader with followers wakes up for every heartbeat.
+  mutating func failBlockedRequests(_ requests: inout Requests, _ node: inout ReplicaState) {
+    if node.diskIsFull { requests.failSnapshots(.snapshotDiskFull(node.settings.id), &node) }
+    guard let (index, deadline) = requestedMark else { return }
+    let isWaiting = node.core.isLeader && node.core.commit < min(index, node.core.log.last.index)
+    guard !isWaiting || node.now >= deadline else { return }
+    requestedMark = nil
+    if isWaiting { requests.failSnapshots(.snapshotNotCommitted, &node) }
   }
 
   // MARK: Marks
@@ -105,6 +129,7 @@ struct Snapshots: Sendable {
   private mutating func writeNext(_ node: inout ReplicaState) {
     guard marking.writing == nil, let (snapshot, view) = marking.takeWaiting() else { return }
     marking.writing = snapshot.position
+    node.hasSnapshotFailed = false
     node.effects.snapshots.append(.write(snapshot, view))
   }
 
@@ -132,7 +157,8 @@ struct Snapshots: Sendable {
     _ position: LogPosition, _ requests: inout Requests, _ node: inout ReplicaState
   ) {
     _ = marking.wasWritten(position)
-    requests.snapshotFailed(&node)
+    node.hasSnapshotFailed = true
+    requests.failSnapshots(.snapshotFailed(node.settings.id), &node)
     writeNext(&node)
   }
 

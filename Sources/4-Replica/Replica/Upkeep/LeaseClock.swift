@@ -5,7 +5,8 @@ internal import Determinism
 /// on the monotonic clock since.
 ///
 /// A leader that was frozen could hear no renewal. Of a pause only as much counts as passes between
-/// two turns at most, so that what waited in its sockets comes before any end.
+/// two turns at most, so that what waited in its sockets comes before any end. For the same reason
+/// the clock stands still while renewals cannot be committed.
 struct LeaseClock: Sendable {
   /// How often the log hears of it: a few entries a second, and only while there are leases.
   static let step = TimeSpan.milliseconds(250)
@@ -20,9 +21,13 @@ struct LeaseClock: Sendable {
 
   var reading: UInt64 { told + passed.milliseconds }
 
+  /// Whether two proposals have yet to reach the state, whose clock is `clock`.
+  func isFarAhead(of clock: UInt64) -> Bool { told >= clock + 2 * Self.step.milliseconds }
+
   /// Counts on from the state's clock: nil while there are no leases, or while others lead.
+  /// - Parameter isPaused: the time since the last call does not count.
   /// - Returns: whether the log should hear how far it has come.
-  mutating func pass(_ clock: UInt64?, at now: Instant) -> Bool {
+  mutating func pass(_ clock: UInt64?, at now: Instant, isPaused: Bool = false) -> Bool {
     guard let clock else {
       last = nil
       return false
@@ -32,8 +37,9 @@ struct LeaseClock: Sendable {
       (told, passed, self.last) = (clock, .zero, now)
       return false
     }
-    passed = passed + min(now.since(last), Self.step)
     self.last = now
+    guard !isPaused else { return false }
+    passed = passed + min(now.since(last), Self.step)
     return passed >= (hasMore && clock == told ? Self.pause : Self.step)
   }
 

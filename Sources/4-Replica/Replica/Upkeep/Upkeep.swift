@@ -35,11 +35,21 @@ struct Upkeep: Sendable {
   /// Goes before the step's other proposals, because renewals count from the clock in the log.
   private mutating func expireLeases(_ node: inout ReplicaState) {
     let isResponsible = node.isEstablishedLeader && !node.isStopping
-    guard leaseClock.pass(isResponsible ? node.store.leaseClock : nil, at: node.now) else { return }
+    let applied = isResponsible ? node.store.leaseClock : nil
+    let isPaused = applied.map { blocksRenewals(leasesAt: $0, &node) } ?? false
+    guard leaseClock.pass(applied, at: node.now, isPaused: isPaused) else { return }
     let clock = leaseClock.tell()
     let ended = node.store.leasesDue(at: clock)
     leaseClock.hasMore = node.store.hasLeasesDue(at: clock)
     node.queue.proposals.insert(node.ownProposal(.lease(.pass(clock: clock, ended: ended))), at: 0)
+  }
+
+  /// A leader with a full disk rejects renewals. If the followers' disks are full or stuck instead,
+  /// renewals wait uncommitted, like the clock's own entries, and their clients send no further
+  /// ones.
+  private func blocksRenewals(leasesAt clock: UInt64, _ node: inout ReplicaState) -> Bool {
+    node.diskIsFull
+      || leaseClock.isFarAhead(of: clock) && node.core.commit < node.core.log.last.index
   }
 
   /// Time that did not reach the log must not count: renewals would start in the past, and their

@@ -1,6 +1,7 @@
 internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
+internal import KeyValueStore
 internal import RaftTypes
 
 /// A request's context, with what etcd's responses need beyond it.
@@ -50,6 +51,25 @@ struct CallContext {
     request.services.synchronize(timeout: request.timeout) { _ in
       if !request.isEnded { body() }
     }
+  }
+
+  /// The node's current state, if that state allows the caller to read `scope`.
+  func view(reading scope: @autoclosure () -> ProtectedView.Scope) throws(Status) -> StoreView {
+    do throws(StoreRefusal) {
+      return try node.view.open(for: request.caller, reading: scope())
+    } catch {
+      request.services.recordDenial(ClientError(error), of: "read", to: request.caller?.name)
+      throw Status(error)
+    }
+  }
+
+  /// Calls `body` with a view once there is memory for a large response. The view is taken after
+  /// the wait, because one that waited would keep compacted history from being freed.
+  func reserve(
+    _ bytes: Int, toRead scope: ProtectedView.Scope,
+    _ body: @escaping (Result<StoreView, Status>) -> Void
+  ) {
+    reserve(bytes) { body(Result { () throws(Status) in try view(reading: scope) }) }
   }
 
   /// Runs `work` on another thread, and then `completion` unless the call has ended.

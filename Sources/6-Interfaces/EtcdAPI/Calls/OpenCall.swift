@@ -80,6 +80,12 @@ final class OpenCall: CallOutput {
   /// The client sends nothing more; it may go on listening.
   func inputEnded() {
     hasInputEnded = true
+    // The client may send its message any time after the headers, which were authenticated.
+    if handler is UnaryCall, let context,
+      let denial = context.services.denial(of: context.caller, as: method.access, for: method.path)
+    {
+      return end(Status(denial))
+    }
     handler?.inputEnded()
   }
 

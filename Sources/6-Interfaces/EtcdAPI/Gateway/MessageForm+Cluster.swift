@@ -5,6 +5,12 @@ extension MessageForm {
     .init(1, "ID", .unsigned), .init(2, "name", .text), .many(3, "peerURLs", .text),
     .many(4, "clientURLs", .text), .init(5, "isLearner", .flag),
   ])
+  static let memberAddRequest = MessageForm([
+    .many(1, "peerURLs", .text), .init(2, "isLearner", .flag),
+  ])
+  static let memberUpdateRequest = MessageForm([
+    .init(1, "ID", .unsigned), .many(2, "peerURLs", .text),
+  ])
   static let membersResponse = answer(.many(2, "members", .message { .member }))
 
   static let alarmRequest = MessageForm([
@@ -24,7 +30,11 @@ extension MessageForm {
     .init(5, "raftIndex", .unsigned), .init(6, "raftTerm", .unsigned),
     .init(7, "raftAppliedIndex", .unsigned), .many(8, "errors", .text),
     .init(9, "dbSizeInUse", .signed), .init(10, "isLearner", .flag),
-    .init(11, "storageVersion", .text))
+    .init(11, "storageVersion", .text), .init(12, "dbSizeQuota", .signed),
+    .init(13, "downgradeInfo", .message { .downgradeInfo }))
+  static let downgradeInfo = MessageForm([
+    .init(1, "enabled", .flag), .init(2, "targetVersion", .text),
+  ])
 
   static let hashResponse = answer(.init(2, "hash", .short))
   static let hashKVRequest = MessageForm([.init(1, "revision", .signed)])

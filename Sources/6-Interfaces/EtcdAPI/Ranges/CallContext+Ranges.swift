@@ -2,30 +2,39 @@ internal import ClientProtocol
 internal import ClientServices
 internal import KeyValueStore
 
-// The node checks the permission and the consistency of a read. Its keys then come from a view.
+// The replica establishes the consistency of a read. Its keys then come from a view, against which
+// the permission is checked again.
 extension CallContext {
   /// Reads one range for the client.
   func read(
     _ range: RangeRequest, _ completion: @escaping (Result<(KeySelection, Header), Status>) -> Void
   ) throws(Status) {
     let job = RangeJob(request: range)
-    authorize(try range.query().range, range.isSerializable ? .stale : .linearizable) { result in
+    let keys = try range.query().range
+    authorize(keys, range.isSerializable ? .stale : .linearizable) { result in
       if case .failure(let status) = result { return completion(.failure(status)) }
       func finish(_ result: Result<KeySelection, Status>, at revision: Revision) {
         var header = header
         header.revision = revision
         completion(result.map { ($0, header) })
       }
-      let view = node.view
-      guard !job.isShort(in: view) else { return finish(job.result(in: view), at: view.revision) }
-      reserve(job.footprint(in: view)) {
-        // A newer view: one that waited would keep compacted history from being freed.
-        let view = node.view
-        let revision = view.revision
-        offload {
-          job.result(in: view)
-        } completion: {
-          finish($0, at: revision)
+      let present: StoreView
+      do throws(Status) { present = try view(reading: .ranges([keys])) } catch {
+        return completion(.failure(error))
+      }
+      guard !job.isShort(in: present) else {
+        return finish(job.result(in: present), at: present.revision)
+      }
+      reserve(job.footprint(in: present), toRead: .ranges([keys])) { opened in
+        switch opened {
+        case .failure(let status): completion(.failure(status))
+        case .success(let view):
+          let revision = view.revision
+          offload {
+            job.result(in: view)
+          } completion: {
+            finish($0, at: revision)
+          }
         }
       }
     }
@@ -48,13 +57,18 @@ extension CallContext {
     check(ranges[...])
   }
 
-  /// Reads ranges that the client is known to be permitted to read, all from one view.
-  /// Their results share `EtcdServer.transactionResponseBytes`.
+  /// Reads ranges from one view. Their results share `EtcdServer.transactionResponseBytes`.
   func select(
     _ jobs: [RangeJob], _ completion: @escaping (Result<[KeySelection], Status>) -> Void
   ) {
     guard !jobs.isEmpty else { return completion(.success([])) }
-    let (present, limit) = (node.view, server.transactionResponseBytes)
+    // A job without a valid query fails without reading anything.
+    let scope = ProtectedView.Scope.ranges(jobs.compactMap { try? $0.request.query().range })
+    let present: StoreView
+    do throws(Status) { present = try view(reading: scope) } catch {
+      return completion(.failure(error))
+    }
+    let limit = server.transactionResponseBytes
     let isShort = jobs.count <= Limits.rangesAtOnce && jobs.allSatisfy { $0.isShort(in: present) }
     var (selections, bytes) = ([KeySelection](), 0)
     // One job at a time, so that a cancelled call stops and other calls get their turn.
@@ -75,8 +89,12 @@ extension CallContext {
       }
     }
     guard !isShort else { return next(after: nil, in: present) }
-    reserve(min(limit, jobs.reduce(0) { $0 + $1.footprint(in: present) })) {
-      next(after: nil, in: node.view)
+    let footprint = jobs.reduce(0) { $0 + $1.footprint(in: present) }
+    reserve(min(limit, footprint), toRead: scope) { opened in
+      switch opened {
+      case .failure(let status): completion(.failure(status))
+      case .success(let view): next(after: nil, in: view)
+      }
     }
   }
 

@@ -96,8 +96,9 @@ enum LeaseService {
     // An empty page, for the permission and the consistency.
     context.submit(.examine(.leases(after: LeaseID(.max)), .linearizable)) { reply in
       guard case .found = reply.body else { return answer(.failure(reply.body.status)) }
-      context.reserve(0) {
-        let (view, header) = (context.node.view, context.header)
+      context.reserve(0, toRead: .ranges([.all])) { opened in
+        guard case .success(let view) = opened else { return answer(opened.map { _ in [] }) }
+        let header = context.header
         context.offload {
           var writer = FieldWriter()
           writer.write(header)

@@ -10,8 +10,10 @@ enum MaintenanceService {
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let status = context.node.ownStatus
-    // Some clients divide by it.
-    let bytes = max(1, status.diskBytes)
+    // Memory is what runs out, so it is the size that clients compare with the quota. Some divide
+    // by the size.
+    let memory = context.node.memory
+    let bytes = max(1, memory.used)
     var writer = FieldWriter(capacity: 128)
     writer.write(context.header)
     writer.write(2, Limits.version)
@@ -20,14 +22,25 @@ enum MaintenanceService {
     writer.write(5, status.commitIndex.number)
     writer.write(6, status.term.number)
     writer.write(7, status.appliedIndex.number)
-    if context.node.leader == nil { writer.write(8, Status.noLeader.message) }
-    if status.isOutOfSpace, status.role == .leader {
-      writer.write(8, "memberID:\(status.id.number) alarm:NOSPACE ")
-    }
+    for error in errors(of: status, leader: context.node.leader) { writer.write(8, error) }
     writer.write(9, bytes)
-    writer.write(10, status.standing != .voter)
+    writer.write(10, status.standing == .learner || status.standing == .joining)
     writer.write(11, Limits.clusterVersion)
+    writer.write(12, memory.limit)
+    // No downgrade is ever in progress.
+    writer.write(13) { _ in }
     answer(.success(writer.bytes))
+  }
+
+  private static func errors(of status: NodeStatus, leader: NodeID?) -> [String] {
+    var errors = leader == nil ? [Status.noLeader.message] : []
+    if status.isOutOfSpace, status.role == .leader {
+      errors.append("memberID:\(status.id.number) alarm:NOSPACE ")
+    }
+    let diskRemarks = [NodeStatus.diskFullRemark, NodeStatus.diskHungRemark]
+    errors += status.remarks.filter(diskRemarks.contains).map { "this node \($0)" }
+    if status.standing == .stranger { errors.append("this node is not a member of the cluster") }
+    return errors
   }
 
   /// NOSPACE is listed while the leader rejects writes, and clears itself.
@@ -89,8 +102,8 @@ enum MaintenanceService {
     _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
   ) throws(Status) {
     let wanted = try LeaseRequest(message).first
-    context.reserve(0) {
-      let view = context.node.view
+    context.reserve(0, toRead: .everything) { opened in
+      guard case .success(let view) = opened else { return answer(opened.map { _ in [] }) }
       let revision = wanted > 0 ? Revision(UInt64(wanted)) : view.revision
       do throws(StoreRefusal) { try view.checkRevision(revision) } catch {
         return answer(.failure(Status(error)))

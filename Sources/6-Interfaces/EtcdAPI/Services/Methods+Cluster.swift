@@ -6,17 +6,17 @@ extension Methods {
       "/etcdserverpb.Cluster/MemberList", at: "/cluster/member/list", answers: .membersResponse,
       unary: ClusterService.list),
     Method(
-      "/etcdserverpb.Cluster/MemberAdd", at: "/cluster/member/add", for: .root,
-      unary: ClusterService.refuse),
+      "/etcdserverpb.Cluster/MemberAdd", at: "/cluster/member/add", takes: .memberAddRequest,
+      for: .root, unary: ClusterService.add),
     Method(
-      "/etcdserverpb.Cluster/MemberUpdate", at: "/cluster/member/update", for: .root,
-      unary: ClusterService.refuse),
+      "/etcdserverpb.Cluster/MemberUpdate", at: "/cluster/member/update",
+      takes: .memberUpdateRequest, for: .root, unary: ClusterService.update),
     Method(
       "/etcdserverpb.Cluster/MemberRemove", at: "/cluster/member/remove", takes: .number,
-      answers: .membersResponse, unary: ClusterService.remove),
+      answers: .membersResponse, for: .root, unary: ClusterService.remove),
     Method(
       "/etcdserverpb.Cluster/MemberPromote", at: "/cluster/member/promote", takes: .number,
-      answers: .membersResponse, unary: ClusterService.promote),
+      answers: .membersResponse, for: .root, unary: ClusterService.promote),
   ]
 
   static let maintenance = [

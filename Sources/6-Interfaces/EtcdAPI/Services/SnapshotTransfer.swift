@@ -2,6 +2,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
 internal import Crypto
+internal import KeyValueStore
 
 /// `Maintenance/Snapshot`: a Quoin snapshot file of this node's state, padded and followed by its
 /// SHA-256 as etcd's clients expect. It is made as the client takes it, and is not written to disk.
@@ -17,7 +18,11 @@ final class SnapshotTransfer: @unchecked Sendable {
 
   static func begin(_ context: CallContext, _ message: Bytes) throws(Status) {
     func start() {
-      guard let content = context.node.snapshot() else {
+      let view: StoreView
+      do throws(Status) { view = try context.view(reading: .everything) } catch {
+        return context.output.end(error)
+      }
+      guard let content = context.node.snapshot(of: view) else {
         return context.output.end(
           Status(.unavailable, "this node has no verified state to snapshot; use another node"))
       }

@@ -24,6 +24,13 @@ extension Status {
   static let leaseExists = etcd(.failedPrecondition, "lease already exists")
   static let longLease = etcd(.outOfRange, "too large lease TTL")
   static let noSuchMember = etcd(.notFound, "member not found")
+  static let notLearner = etcd(.failedPrecondition, "can only promote a learner member")
+  static let learnerNotReady = etcd(
+    .failedPrecondition, "can only promote a learner member which is in sync with leader")
+  static let notEnoughMembers = etcd(
+    .failedPrecondition, "re-configuration failed due to not enough started members")
+  static let peerURLExists = etcd(.failedPrecondition, "Peer URLs already exists")
+  static let badMemberURLs = etcd(.invalidArgument, "given member URLs are invalid")
   static let noLeader = etcd(.unavailable, "no leader")
   static let leaderChanged = etcd(.unavailable, "leader changed")
   static let stopped = etcd(.unavailable, "server stopped")

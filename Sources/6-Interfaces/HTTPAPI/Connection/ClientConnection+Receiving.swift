@@ -284,13 +284,17 @@ extension ClientConnection {
         try request.checkReservations(for: nil)
         // Any timeout is met here, but an invalid one is rejected as on every other route.
         _ = try request.timeout(server.limits)
-        newest.state = .answered(.own(request, answer))
+        newest.state = .answered(
+          .own(request) { request, server, response throws(ClientError) in
+            if let denial = request.denial(on: server) { throw denial }
+            try answer(request, server, &response)
+          })
         settle()
       case .downloads(let wish):
         let wish = try wish(request)
         server.services.audit?.record(
           AuditEvent(user: request.caller?.name, action: "download a snapshot", outcome: "started"))
-        stream(SnapshotDownload(wish, from: server))
+        stream(SnapshotDownload(wish, for: request, from: server))
       }
     } catch {
       refuseNewest(Refusal(error))

@@ -20,6 +20,13 @@ extension Request {
     return context
   }
 
+  /// Checks the caller again, for a response that does not come from the replica. It may have
+  /// waited for any time behind an earlier request of its connection.
+  func denial(on server: HTTPServer) -> ClientError? {
+    guard route !== NodeRoutes.status || credential != .rootCertificate else { return nil }
+    return server.services.denial(of: caller, as: route.access, for: route.name)
+  }
+
   var writeOptions: WriteOptions {
     WriteOptions(idempotencyKey: fields.reservations?.name, lock: fields.reservations?.lock)
   }

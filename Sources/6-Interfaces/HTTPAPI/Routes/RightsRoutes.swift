@@ -37,6 +37,19 @@ enum RightsRoutes {
         _, _ throws(ClientError) in .write(.rights([.disable]), .rightsChanged)
       },
       Route(
+        .post, "/v1/auth/revoke-tokens",
+        "invalidates all login tokens, and ends calls that were opened with a token or password",
+        for: .root
+      ) { request, limits throws(ClientError) in
+        try request.serve(limits) { context, completion in
+          context.revokeTokens(completion)
+        } render: { (_: Void, response) in
+          response.json.beginObject()
+          response.json.member("done", true)
+          response.json.endObject()
+        }
+      },
+      Route(
         .post, "/v1/login",
         #"`{"user":"ann","password":"…"}` returns a bearer `token`, valid until `end_ms`"#,
         for: .anonymous

@@ -26,6 +26,9 @@ final class SecurityResponse: AnswerSource {
       let error = ClientError.badRequest("this request needs TLS; use https://")
       return connection.take(.instead(.refusal(Refusal(error))))
     }
+    if let denial = request.denial(on: server) {
+      return connection.take(.instead(.refusal(Refusal(denial))))
+    }
     self.connection = connection
     start(security, finish)
   }

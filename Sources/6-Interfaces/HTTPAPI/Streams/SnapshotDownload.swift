@@ -3,6 +3,7 @@ internal import RaftTypes
 
 /// The file of a snapshot, read from the node's disk.
 final class SnapshotDownload: AnswerSource, SnapshotTaker {
+  private let request: Request
   private let server: HTTPServer
   /// What is read next; names the file once the first piece has come.
   private var wish: SnapshotWish
@@ -15,13 +16,17 @@ final class SnapshotDownload: AnswerSource, SnapshotTaker {
 
   let endsWithInput = false
 
-  init(_ wish: SnapshotWish, from server: HTTPServer) {
+  init(_ wish: SnapshotWish, for request: Request, from server: HTTPServer) {
+    self.request = request
     self.wish = wish
     self.wish.count = server.limits.snapshotPiece
     self.server = server
   }
 
   func next(for connection: any PieceTaker) {
+    if let denial = request.denial(on: server) {
+      return connection.take(left == nil ? .instead(.refusal(Refusal(denial))) : .broken)
+    }
     if !isAdmitted {
       guard server.gauges.downloads < server.limits.downloads else {
         return connection.take(.instead(.refusal(.tooManyDownloads)))

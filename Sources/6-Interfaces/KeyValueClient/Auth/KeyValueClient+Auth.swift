@@ -33,6 +33,11 @@ extension KeyValueClient {
     try await send(HTTPRequest(.post, "/v1/auth/disable"))
   }
 
+  /// Invalidates every login token, and ends the calls that were opened with a token or password.
+  package func revokeTokens() async throws(ClientError) {
+    try await send(HTTPRequest(.post, "/v1/auth/revoke-tokens"))
+  }
+
   /// `authenticationStatus`, and the document it was read from.
   package func authenticationDocument() async throws(ClientError) -> (AuthenticationStatus, [UInt8])
   {

@@ -1,4 +1,6 @@
 public import BinaryCodec
+internal import ClientProtocol
+internal import JSONText
 public import RaftTypes
 
 /// Bytes of a snapshot file, and where they belong.
@@ -35,5 +37,57 @@ extension KeyValueClient {
       connectTimeout: configuration.connectTimeout, patience: Limits.downloadSilence,
       encryption: encryption, authorization: configuration.authorization)
     try await stream.run(take)
+  }
+}
+
+extension KeyValueClient {
+  /// Downloads a snapshot that the node makes from its memory while it sends it, so that it needs
+  /// no disk space. The bytes are those that `etcdctl snapshot save` gets, and cannot be resumed.
+  ///
+  /// Throws `ClientError`, or what `take` throws.
+  package func streamSnapshot(at endpoint: Endpoint, _ take: (Bytes) throws -> Void) async throws {
+    let stream: LineStream
+    do throws(AttemptFailure) {
+      stream = try await LineStream.open(
+        "/v3/maintenance/snapshot", body: Array("{}".utf8)[...], at: endpoint, on: group,
+        connectTimeout: configuration.connectTimeout, patience: Limits.downloadSilence,
+        encryption: encryption, authorization: configuration.authorization)
+    } catch {
+      throw error.error
+    }
+    defer { stream.close() }
+    while let blob = try await Self.nextBlob(of: stream, from: endpoint) { try take(blob) }
+  }
+
+  private static func nextBlob(
+    of stream: LineStream, from endpoint: Endpoint
+  ) async throws(ClientError) -> Bytes? {
+    do throws(ExchangeFailure) {
+      guard let line = try await stream.next() else { return nil }
+      let blob: Bytes?
+      do throws(ReplyFault) { blob = try Self.blob(in: line) } catch { throw .lost("\(error)") }
+      guard let blob else { throw .lost("the node ended the snapshot with an error") }
+      return blob
+    } catch {
+      throw AttemptFailure(error, at: endpoint).error
+    }
+  }
+
+  /// Nil if the line is an error.
+  private static func blob(in line: [UInt8]) throws(ReplyFault) -> Bytes? {
+    try ReplyReader.document(line) { scanner throws(JSONFault) -> Bytes? in
+      var blob: Bytes?
+      try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+        guard name == "result" else { return false }
+        blob = []
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+          guard name == "blob" else { return false }
+          blob = try scanner.readBase64()
+          return true
+        }
+        return true
+      }
+      return blob
+    }
   }
 }

@@ -163,7 +163,8 @@ package struct CARotation {
   /// Gives root a new password and invalidates every login token.
   /// - Returns: the file with the password; nil if the cluster has no user root.
   package func finishCompromised() async throws -> String? {
-    let cluster = try own.administrator(within: Self.timeout)
+    // At the limit of users, revoking takes ten large log entries.
+    let cluster = try own.administrator(within: Self.timeout * 6)
     let users = try await cluster.users()
     var file: String?
     if users.contains(where: { $0.name == "root" }) {
@@ -172,13 +173,13 @@ package struct CARotation {
       try stored.replace(with: password)
       file = stored.file
     }
-    // A change of a user's roles invalidates that user's tokens.
-    let role = "ca-rotation-\(UInt32.random(in: .min ... .max))"
-    try await cluster.addRole(role)
-    for user in users where user.hasPassword {
-      try await cluster.grantRole(role, toUser: user.name)
+    do throws(ClientError) { try await cluster.revokeTokens() } catch {
+      let isOld = error.code == .notFound && error.message.contains("no such path")
+      throw CommandFailure(
+        "cannot invalidate the login tokens: "
+          + (isOld ? "node \(own.id) runs an older version of Quoin; upgrade it" : error.message)
+          + "; then run kvctl ca rotate --finish again", status: CommandFailure.Status(error))
     }
-    try await cluster.removeRole(role)
     try folder.record(nil)
     return file
   }

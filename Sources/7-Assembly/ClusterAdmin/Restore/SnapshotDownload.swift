@@ -19,6 +19,8 @@ package struct SnapshotDownload {
   private var reached: UInt64 = 0
   private var size: UInt64?
 
+  private static let statusTimeout = Duration.seconds(3)
+
   /// - Precondition: `sources` is not empty.
   package init(
     _ client: KeyValueClient, _ request: SnapshotRequest, from sources: [Endpoint],
@@ -37,6 +39,9 @@ package struct SnapshotDownload {
   /// Returns when the file is complete.
   package mutating func run() async throws {
     defer { monitor.clear() }
+    if case .unwritten(let index, let reason) = request {
+      return try await stream(from: index, because: reason)
+    }
     var attempt = 0
     var lastByte = ContinuousClock.now
     while reached != size {
@@ -57,6 +62,33 @@ package struct SnapshotDownload {
         try await Task.sleep(for: .milliseconds(100))
       }
     }
+  }
+
+  /// Downloads the state of the first node that has applied `index`. Each node's stream is
+  /// different, so no other node can continue it.
+  private mutating func stream(from index: LogIndex, because reason: String) async throws {
+    monitor.warn("saving the snapshot from a node's memory, because \(reason)")
+    var cause = "no reachable node has all acknowledged writes"
+    for source in sources where reached == 0 {
+      do {
+        var configuration = client.configuration
+        (configuration.endpoints, configuration.deadline) = ([source], Self.statusTimeout)
+        let node = KeyValueClient(configuration)
+        defer { node.close() }
+        let id = try await node.node().id
+        let own = try await node.status().nodes.first { $0.id == id }
+        guard let own, own.appliedIndex >= index else { continue }
+        return try await client.streamSnapshot(at: source) { bytes in
+          guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
+          try target.write(bytes, at: reached)
+          reached += UInt64(bytes.count)
+          monitor.update(share: nil, "\(Figures.bytes(reached)) saved")
+        }
+      } catch let error as ClientError {
+        cause = error.message
+      }
+    }
+    throw CommandFailure("nothing was saved: \(cause); \(reason)", status: .unavailable)
   }
 
   private mutating func fetch(from source: Endpoint) async throws {

@@ -8,6 +8,9 @@ package enum SnapshotRequest: Equatable {
   case exactly(LogPosition)
   /// The newest, which must reach this entry: nobody has told its position.
   case newest(from: LogIndex)
+  /// The nodes have no disk space for one, so it must come from the memory of a node that has
+  /// applied this entry.
+  case unwritten(from: LogIndex, reason: String)
 
   /// Has the leader write a snapshot, and waits until it is on the leader's disk.
   ///
@@ -19,20 +22,28 @@ package enum SnapshotRequest: Equatable {
     let end = ContinuousClock.now + timeout
     let before = try await client.status()
     let known = before.nodes.first { $0.id == before.leader }?.lastIndex ?? .zero
+    let applied = before.nodes.map(\.appliedIndex).max() ?? .zero
+    if let reason = diskProblem(in: before) {
+      return (.unwritten(from: applied, reason: reason), nil)
+    }
     do throws(ClientError) {
       let answer = try await client.takeSnapshot(ifUnknown: .fail)
       return (.exactly(answer.position), answer.bytes)
     } catch {
+      if error.code == .diskFull { return (.unwritten(from: applied, reason: error.message), nil) }
       guard error.outcome == .unknown else { throw error }
     }
     defer { monitor.clear() }
     while !monitor.isInterrupted, ContinuousClock.now < end {
       monitor.update(share: nil, "the leader is writing the snapshot")
       if let status = try? await client.status(),
-        let leader = status.nodes.first(where: { $0.id == status.leader }),
-        leader.snapshotIndex > known
+        let leader = status.nodes.first(where: { $0.id == status.leader })
       {
-        return (.newest(from: leader.snapshotIndex), nil)
+        if leader.snapshotIndex > known { return (.newest(from: leader.snapshotIndex), nil) }
+        let failure = leader.remarks.first { $0 == NodeStatus.snapshotFailedRemark }
+        if let reason = diskProblem(in: status) ?? failure.map({ "the leader \($0)" }) {
+          return (.unwritten(from: applied, reason: reason), nil)
+        }
       }
       try? await Task.sleep(for: .milliseconds(500))
     }
@@ -40,5 +51,21 @@ package enum SnapshotRequest: Equatable {
     throw CommandFailure(
       "no snapshot was written within \(Figures.seconds(timeout / .seconds(1))): see the leader's "
         + "log, or raise --timeout", status: .unavailable)
+  }
+
+  /// Names the disks that keep the leader from taking a snapshot; nil if there are none. It needs
+  /// its own disk, and a majority of the voters to store one log entry.
+  private static func diskProblem(in status: ClusterStatus) -> String? {
+    guard let leader = status.nodes.first(where: { $0.id == status.leader }), leader.reachable
+    else { return nil }
+    let voters = status.nodes.filter { $0.standing == .voter }
+    let failing = voters.filter { $0.reachable && !$0.canStore }
+    guard !failing.isEmpty, !leader.canStore || voters.count(where: \.canStore) * 2 <= voters.count
+    else { return nil }
+    let disks = failing.map { node in
+      let isFull = node.remarks.contains(NodeStatus.diskFullRemark)
+      return "the disk of node \(node.id.number) " + (isFull ? "is full" : "does not respond")
+    }
+    return "the nodes cannot write a snapshot: \(disks.joined(separator: ", ")); see kvctl status"
   }
 }

@@ -23,7 +23,9 @@ extension ClientGateway: EtcdPort {
 
   var isEncrypted: Bool { security?.isForAllClients ?? false }
 
-  var view: StoreView { replica?.view ?? Store().view() }
+  var view: ProtectedView { ProtectedView(replica?.view ?? Store().view()) }
+
+  var memory: (used: UInt64, limit: UInt64) { (Memory.used ?? 0, memoryLimit) }
 
   func offload<Value: Sendable>(
     _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
@@ -37,8 +39,11 @@ extension ClientGateway: EtcdPort {
     }
   }
 
-  func snapshot() -> (any SnapshotContent)? {
-    replica?.replica.backup.map { StreamedSnapshot($0, $1) }
+  func snapshot(of view: StoreView) -> (any SnapshotContent)? {
+    guard let (descriptor, _) = replica?.replica.backup,
+      descriptor.position.index == view.appliedIndex
+    else { return nil }
+    return StreamedSnapshot(descriptor, view)
   }
 
   func didSendSnapshot() { backupTime = time(nil) }

@@ -64,7 +64,7 @@ extension ClientGateway {
       "etcd_debugging_mvcc_current_revision", "Current revision.", Double(status.revision.number))
     page.gauge(
       "etcd_debugging_mvcc_compact_revision", "Last compacted revision.",
-      Double(view.compacted.number))
+      Double(self.replica?.view.compacted.number ?? 0))
     page.gauge(
       "etcd_debugging_mvcc_watcher_total", "Open watches and long polls.",
       Double(replica.watchCount))

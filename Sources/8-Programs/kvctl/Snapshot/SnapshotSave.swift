@@ -9,7 +9,7 @@ struct SnapshotSave: AsyncParsableCommand {
     discussion: """
       Every node takes the snapshot at the same log index, so the download continues from another \
       node if the leader fails. Without FILE, the snapshot is only kept in snapshots/ in each \
-      node's data directory.
+      node's data directory. If the nodes' disks are full, FILE is saved from a node's memory.
 
       The download is named FILE.partial until it has been verified, as by kvctl snapshot verify. \
       Verification needs as much memory as a running node. Output to a pipe or device is first \
@@ -72,11 +72,14 @@ struct SnapshotSave: AsyncParsableCommand {
     try target.destination.report([summary(of: saved, seconds: seconds)])
   }
 
-  private func tell(_ request: SnapshotRequest, _ bytes: UInt64?) throws(OutputFault) {
+  private func tell(_ request: SnapshotRequest, _ bytes: UInt64?) throws {
     let (term, index): (UInt64?, UInt64) =
       switch request {
       case .exactly(let position): (position.term.number, position.index.number)
       case .newest(let index): (nil, index.number)
+      case .unwritten(_, let reason):
+        throw CommandFailure(
+          "\(reason); kvctl snapshot save FILE needs no space on the nodes", status: .unavailable)
       }
     var printer = Printer()
     switch output.format {

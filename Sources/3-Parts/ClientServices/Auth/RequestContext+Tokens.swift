@@ -1,0 +1,58 @@
+internal import BinaryCodec
+package import ClientProtocol
+
+extension RequestContext {
+  /// Invalidates every login token, and ends every call that was authenticated by a token or a
+  /// password. Passwords stay valid.
+  ///
+  /// Each stored password is set again, which gives it a new number. That needs no free role and no
+  /// new command, and every release compares the number wherever it checks a permission.
+  package func revokeTokens(_ completion: @escaping (Result<Void, ClientError>) -> Void) {
+    step(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
+      guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
+      guard view.isWhole else { throw ClientError(.forbidden(.everything)) }
+      let names = view.users.filter { $0.password > 0 }.map(\.name)
+      // The caller comes last, because it cannot write afterwards.
+      let own = self.caller?.name
+      let ordered = names.filter { $0 != own } + names.filter { $0 == own }
+      self.revokeTokens(of: ordered[...], after: view.changes, completion)
+    }
+  }
+
+  /// - Parameter changes: `RightsView.changes`, as just read linearizably.
+  private func revokeTokens(
+    of users: ArraySlice<String>, after changes: UInt64, _ completion: @escaping Completion<Void>
+  ) {
+    guard !users.isEmpty else { return completion(.success(())) }
+    guard let authenticator = services.authenticator else { return completion(.failure(.noUsers)) }
+    let batch = users.prefix(Limits.tokensRevokedAtOnce).compactMap { user in
+      authenticator.password(of: user).map { RightsChange.setPassword(user, $0.record) }
+    }
+    write(.rights(batch)) { result in
+      if case .failure(let error) = result { return completion(.failure(error)) }
+      // The command cannot be made conditional, so a concurrent change is detected afterwards.
+      self.submit(.examine(.rights, .linearizable), as: .cluster) { reply in
+        guard case .found(.rights(let view)) = reply.body else {
+          return completion(.failure(.revocationUnconfirmed(reply.body.failure)))
+        }
+        guard view.changes == changes + 1 else { return completion(.failure(.concurrentChange)) }
+        self.revokeTokens(
+          of: users.dropFirst(Limits.tokensRevokedAtOnce), after: view.changes, completion)
+      }
+    }
+  }
+}
+
+extension ClientError {
+  fileprivate static let concurrentChange = ClientError(
+    .changeUnderWay,
+    "users or roles were changed while tokens were being revoked; set any password that was "
+      + "changed in the last few seconds again, and then repeat this request",
+    outcome: .unknown, retryable: false)
+
+  fileprivate static func revocationUnconfirmed(_ cause: ClientError) -> ClientError {
+    ClientError(
+      cause.code, "some tokens may still be valid, so repeat this request: \(cause.message)",
+      outcome: .unknown, retryable: true)
+  }
+}
