@@ -56,6 +56,9 @@ struct ConformanceTests {
     try await target.run { try await $0.maintenance() }
   }
 
+  @Test("only root dismisses a recovery epoch", arguments: Target.v1)
+  func epochs(target: Target) async throws { try await target.run { try await $0.epochs() } }
+
   @Test("a service address is defined, moved and removed", arguments: Target.v1)
   func addresses(target: Target) async throws { try await target.run { try await $0.addresses() } }
 

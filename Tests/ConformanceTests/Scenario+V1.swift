@@ -141,6 +141,19 @@ extension Scenario {
     try await expectRejection(v1: "bad_request") { try await update(signedBy: .init(at: Date())) }
   }
 
+  func epochs() async throws {
+    let own = try await V1Client(node: node).call("GET", "/v1/cluster/id").cluster.text
+    func dismiss(_ epoch: Int, id: Int, as client: V1Client) async throws -> JSON {
+      try await client.call("POST", "/v1/cluster/epochs/dismiss", ["epoch": epoch, "epoch_id": id])
+    }
+    if target.isSecure { try await expectDenial { try await dismiss(2, id: 8, as: http) } }
+    try await expectRejection(v1: "bad_request") { try await dismiss(1, id: 0, as: rootHTTP) }
+    #expect(try await dismiss(2, id: 7, as: rootHTTP).done.isTrue)
+    let report = try await http.call("GET", "/v1/cluster/epochs")
+    #expect(report.cluster.text == own && report.members.list.count == 3)
+    #expect(report.epochs.list.map { "\($0.epoch_id.int) \($0.state.text)" } == ["7 dismissed"])
+  }
+
   /// No node has `addresses.networks`, so none ever holds the address.
   func addresses() async throws {
     #expect(try await http.call("GET", "/v1/vip").holds == .flag(false))

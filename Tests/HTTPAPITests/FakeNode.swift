@@ -56,6 +56,14 @@ final class FakeNode: CallPort, RequestPort {
 
   func announceAddress() { announcements += 1 }
 
+  var epochReport: EpochReport?
+  private(set) var dismissed: [ClusterID] = []
+
+  func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
+    dismissed.append(epoch)
+    completion(nil)
+  }
+
   var stamp: ReplyStamp {
     ReplyStamp(node: NodeID(3), term: Term(7), index: LogIndex(41), revision: Revision(40))
   }

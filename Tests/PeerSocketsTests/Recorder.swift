@@ -13,6 +13,7 @@ final class Recorder: PeerHubDelegate {
   var met: [(peer: NodeID, disk: DiskIncarnation)] = []
   var clusters: [ClusterID] = []
   var copies: [NodeID] = []
+  var sightings: [EpochSighting] = []
   /// Answers a received frame, on the loop.
   var respond: ((PeerHub, PeerFrame, NodeID) -> Void)?
   private var waiting: [(condition: (Recorder) -> Bool, promise: EventLoopPromise<Void>)] = []
@@ -54,6 +55,11 @@ final class Recorder: PeerHubDelegate {
 
   func peerHub(_ hub: PeerHub, metCopyOf node: NodeID, at address: String) {
     copies.append(node)
+    wake()
+  }
+
+  func peerHub(_ hub: PeerHub, metOtherEpoch sighting: EpochSighting) {
+    sightings.append(sighting)
     wake()
   }
 

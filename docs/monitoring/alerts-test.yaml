@@ -83,6 +83,10 @@ tests:
       - {series: 'quoin_http_request_seconds_bucket{job="quoin", instance="n1", kind="write", le="1.0"}', values: 0+50x80}
       - {series: 'quoin_http_request_seconds_bucket{job="quoin", instance="n1", kind="write", le="+Inf"}', values: 0+50x80}
       - {series: 'quoin_http_responses_total{job="quoin", instance="n1", status="429"}', values: 0+300x80}
+      - {series: 'quoin_superseded{job="quoin", instance="n1"}', values: 1x80}
+      - {series: 'quoin_superseded{job="quoin", instance="n2"}', values: 0x80}
+      - {series: 'quoin_other_epochs{job="quoin", instance="n1"}', values: 0x80}
+      - {series: 'quoin_other_epochs{job="quoin", instance="n2"}', values: 1x80}
       - {series: 'quoin_backup_failing{job="quoin", instance="n3"}', values: 1x80}
       - {series: 'quoin_certificate_end_timestamp_seconds{job="quoin", instance="n1"}', values: 864000x80}
       - {series: 'quoin_certificate_end_timestamp_seconds{job="quoin", instance="n2"}', values: 8640000x80}
@@ -104,6 +108,8 @@ tests:
           - {labels: '{alertname="QuoinSlowDisk"}', value: 1}
           - {labels: '{alertname="QuoinSlowRequests"}', value: 1}
           - {labels: '{alertname="QuoinRequestsRefused"}', value: 1}
+          - {labels: '{alertname="QuoinSuperseded"}', value: 1}
+          - {labels: '{alertname="QuoinOtherEpoch"}', value: 1}
           - {labels: '{alertname="QuoinBackupFails"}', value: 1}
           - {labels: '{alertname="QuoinCertificateEnds"}', value: 1}
           - {labels: '{alertname="QuoinAddressLacking"}', value: 1}

@@ -12,6 +12,20 @@ groups:
           summary: The cluster has no leader and cannot accept writes.
           action: "Start the voters that kvctl status shows as unreachable. If most disks are lost, see docs/guides/RECOVERY.md."
 
+      - alert: QuoinSuperseded
+        expr: quoin_superseded == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "A later recovery epoch has superseded {{ $labels.instance }}, which accepts no writes."
+          action: "Rejoin the node to the recovered cluster, or keep this one with kvctl recover dismiss. See docs/guides/RECOVERY.md."
+
+      - alert: QuoinOtherEpoch
+        expr: quoin_other_epochs > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has met another recovery of its cluster; both may accept writes."
+          action: "Find it with kvctl status, and choose the cluster to keep. After a drill, run kvctl recover dismiss."
+
       - alert: QuoinNodeDown
         expr: up{job=~".*quoin.*"} == 0
         for: 1m

@@ -46,6 +46,12 @@ enum Limits {
   static let address = 300
   static let addressFile = 256 << 10
 
+  /// Epochs that supersede a node, and that it has dismissed: a drill a week for twenty years. Each
+  /// is a line of at most 60 bytes.
+  static let supersessions = 16
+  static let dismissedEpochs = 1024
+  static let epochFile = 64 << 10
+
   /// Longest encoded snapshot descriptor: 256 members with two addresses of 300 bytes each, rounded
   /// up.
   static let snapshotHeader = 256 << 10

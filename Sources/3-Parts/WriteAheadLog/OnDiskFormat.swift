@@ -61,6 +61,7 @@ enum OnDiskFormat {
   static let ballotFile = "ballot"
   static let reserveFile = "reserve"
   static let addressFile = "addresses"
+  static let epochFile = "epochs"
   static let foundingFile = "founding"
   static let shutdownFile = "shutdown"
   static let lockFile = "lock"

@@ -46,6 +46,12 @@ package struct Limits: Hashable, Sendable {
   /// Remarks that a node makes on itself, and bytes of one: some long sentences.
   static let remarks = 8
   static let remark = 1000
+  /// Remarks about other recovery epochs, which leave room for the rest.
+  static let epochRemarks = 3
+  /// Other epochs that are remembered from incoming connections, which anybody can open.
+  static let incomingEpochs = 8
+  /// How long a sighting of another epoch alerts: several scrapes of a monitoring system.
+  static let epochAlert = TimeSpan.seconds(60)
   /// Longest time a call may ask for, in milliseconds.
   package var timeoutMilliseconds: UInt32 = 120_000
 

@@ -62,6 +62,7 @@ package struct Replica: Sendable {
       cluster: settings.cluster ?? recovered.snapshot?.cluster,
       readFloor: ReadFloor(recovered.commit, at: now), now: now)
     address.publishClaim(&state)
+    state.setSupersession(settings.supersession)
     if let snapshot = state.core.snapshot {
       snapshots.reachedMark(snapshot.position.index, &state)
       hasApplied = true
@@ -133,6 +134,7 @@ package struct Replica: Sendable {
     case .rejected(let peer):
       if !state.rejectingPeers.contains(peer) { state.rejectingPeers.append(peer) }
     case .peerLevel(let peer, let level): members.met(peer, supporting: level)
+    case .superseded(let supersession): setSupersession(supersession)
     case .backupFault(let fault): statuses.backupFault = fault
     case .details(let details, let remarks): statuses.host = (details, remarks)
     case .copyMet(let id, let address): statuses.copies.met(id, at: address, state.now)
@@ -217,6 +219,16 @@ package struct Replica: Sendable {
       state.queue.inputs.append(.connectionLost(peer))
       services.lost(peer)
     }
+  }
+
+  /// Takes effect before the next input. Without a leader, a restart could not learn how much of
+  /// the log to apply, so a snapshot preserves the state, and with it the users.
+  private mutating func setSupersession(_ supersession: Supersession?) {
+    let isNew = supersession != nil && !state.core.isSuspended
+    state.setSupersession(supersession)
+    stepCore()
+    let covered = state.core.snapshot?.position.index ?? .zero
+    if isNew, state.store.appliedIndex > covered { snapshots.cutNow(&state) }
   }
 
   /// A leader hands over first, so that the others need no election timeout.

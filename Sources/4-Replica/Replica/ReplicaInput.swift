@@ -6,6 +6,7 @@ package import PeerProtocol
 package import RaftCore
 package import RaftTypes
 package import VirtualIP
+package import WriteAheadLog
 
 /// Something that happened to a node; it reaches the replica with the instant at which it did.
 package enum ReplicaInput: Sendable {
@@ -22,6 +23,8 @@ package enum ReplicaInput: Sendable {
   /// A second process says that it is this member, on the same disk: the one at this address was
   /// refused, or is why this node was. Repeated while both run.
   case copyMet(NodeID, at: String)
+  /// A later recovery epoch supersedes this node; nil: none does any more.
+  case superseded(Supersession?)
   /// Why this node's backups fail; nil: they work again.
   case backupFault(String?)
   /// What the host adds to this node's status.

@@ -3,6 +3,7 @@ internal import Determinism
 package import RaftCore
 package import RaftTypes
 package import VirtualIP
+package import WriteAheadLog
 
 /// What a node is told at its start.
 package struct ReplicaSettings: Sendable {
@@ -29,6 +30,8 @@ package struct ReplicaSettings: Sendable {
   package var isWitness = false
   /// Whether the effects name the entries that were applied.
   package var makesBackups = false
+  /// What superseded the node in an earlier run; `ReplicaInput.superseded` changes it.
+  package var supersession: Supersession?
 
   package init(
     id: NodeID, incarnation: DiskIncarnation, cluster: ClusterID?, consensus: Settings,

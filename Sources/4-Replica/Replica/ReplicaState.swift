@@ -29,6 +29,8 @@ package struct ReplicaState: Sendable {
   var isCutOff = false
   /// The peers that reject this node as unknown. A removed node may never receive its removal.
   var rejectingPeers: [NodeID] = []
+  /// While a later recovery epoch supersedes this node: the response to what needs a leader.
+  var supersededError: ClientError?
   /// When a node that was told to stop ends at the latest.
   var stopDeadline: Instant?
 

@@ -27,6 +27,16 @@ package enum HostInterface {
     return nil
   }
 
+  /// Whether an interface has this address. Unlike bind(2), this ignores `ip_nonlocal_bind`.
+  package static func isAssigned(_ address: IPAddress) -> Bool {
+    var first: UnsafeMutablePointer<ifaddrs>?
+    guard getifaddrs(&first) == 0, let first else { return false }
+    defer { freeifaddrs(first) }
+    return sequence(first: first) { $0.pointee.ifa_next }.contains { entry in
+      entry.pointee.ifa_addr.flatMap(bytes).flatMap { IPAddress(bytes: $0) } == address
+    }
+  }
+
   /// The address stands behind family and port, and in IPv6 behind the flow label too (ip(7),
   /// ipv6(7)).
   private static func bytes(of address: UnsafeMutablePointer<sockaddr>) -> [UInt8]? {

@@ -231,6 +231,7 @@ final class OutgoingLink {
     let answer = try Handshake.answer(raw)
     switch answer {
     case .refused(let refusal):
+      if case .otherEpoch(let cluster) = refusal { reportOtherEpoch(cluster, on: channel) }
       give(up: channel, .refused(refusal))
       if refusal == .duplicateNode(hub.view.identity.node), channelKind == .messages {
         hub.wasDoubted()
@@ -271,6 +272,16 @@ final class OutgoingLink {
       lastFailure = nil
       hub.linkOpened(self)
     }
+  }
+
+  /// A rejection does not say who sends it, so only the address and the certificate do.
+  private func reportOtherEpoch(_ cluster: ClusterID, on channel: any Channel) {
+    guard channelKind == .messages else { return }
+    let isCertified = hub.security.map { isEncrypted && $0.peer(on: channel)?.node == member.id }
+    let sighting = EpochSighting(
+      cluster, node: member.id, address: triesFormer ? former ?? "" : member.peerAddress,
+      source: !triesFormer && isCertified != false ? .member : .unverifiedMember)
+    hub.delegate?.peerHub(hub, metOtherEpoch: sighting)
   }
 
   /// The connection ended. `reset`: by the peer's kernel.

@@ -281,6 +281,12 @@ extension PeerHub {
       if refusal == .duplicateNode(node), hello.channel == .messages {
         delegate?.peerHub(self, metCopyOf: node, at: place)
       }
+      if case .otherEpoch = refusal, let cluster = hello.identity.cluster,
+        hello.channel == .messages
+      {
+        let sighting = EpochSighting(cluster, node: node, address: place, source: .incoming)
+        delegate?.peerHub(self, metOtherEpoch: sighting)
+      }
       if refusals[node] != refusal, refusals.count < Limits.guests {
         refusals[node] = refusal
         logger.warning("rejected a connection from node \(node.number) at \(place): \(refusal)")

@@ -24,6 +24,9 @@ package protocol PeerHubDelegate: AnyObject {
   /// Two processes say that they are `node`, on one disk: the one at `address` was refused, or is
   /// why this one was. Told about once a second while both run.
   func peerHub(_ hub: PeerHub, metCopyOf node: NodeID, at address: String)
+  /// A handshake failed because the other node is in another recovery epoch. Reported for each
+  /// attempt, and before `cannotReach`.
+  func peerHub(_ hub: PeerHub, metOtherEpoch sighting: EpochSighting)
   /// To a hub that belongs to no cluster only: a member of `cluster`, which trusts this disk, has
   /// begun to talk. The frame is dropped; it will be sent again.
   func peerHub(_ hub: PeerHub, takenInBy cluster: ClusterID)

@@ -13,7 +13,7 @@ enum NodeDirectory {
   static func isOurs(_ name: String) -> Bool {
     let names = [
       "identity", "identity.partial", "ballot", "reserve", "wal", "snapshots", NodeFile.name,
-      "kvnode.log", "addresses", "users-sign-in", "founding", "claims",
+      "kvnode.log", "addresses", "users-sign-in", "founding", "claims", "epochs", "epochs.partial",
     ]
     return isNothing(name) || names.contains(name) || name.hasPrefix("before-epoch-")
   }

@@ -23,6 +23,10 @@ package protocol RequestPort: AnyObject {
   var addressLedger: AddressLedger { get }
   /// Announces the address again on its segment, if this node holds it.
   func announceAddress()
+  /// Nil while the node belongs to no cluster.
+  var epochReport: EpochReport? { get }
+  /// Dismisses another recovery epoch. `completion` gets nil once that is durable.
+  func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void)
   /// Appends the node's own metrics.
   func writeMetrics(to page: inout MetricsPage)
 }
@@ -38,6 +42,11 @@ extension RequestPort {
   package var addressLedger: AddressLedger { AddressLedger() }
   /// There is nothing to announce.
   package func announceAddress() {}
+  package var epochReport: EpochReport? { nil }
+  /// A node without a cluster has no epoch to compare with.
+  package func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
+    completion(.noCluster)
+  }
 }
 
 /// What the probes report.

@@ -4,6 +4,9 @@ enum Limits {
   static let copiedBytes = 1 << 20
   /// How long `setup` waits for a new member to catch up, which goes on without it.
   static let joinTimeout: Duration = .seconds(600)
+  /// How long kvctl waits to learn which cluster holds the VIP, as long as a client waits to connect.
+  /// After that it uses this machine's node, which forwards to the leader.
+  static let vipCheck: Duration = .milliseconds(500)
   /// Seconds for which the certificate that kvctl issues to itself is valid, and for which it is
   /// used for new connections. The difference allows for nodes whose clocks are ahead.
   static let certificateLifetime: Double = 3600

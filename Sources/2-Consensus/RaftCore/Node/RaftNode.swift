@@ -78,6 +78,9 @@ public struct RaftNode: Hashable, Sendable {
   public var isFit = true
   /// The state machine is busy with earlier entries, so no more are handed out.
   package var holdsBackEntries = false
+  /// From the next step on, this node neither leads, campaigns nor follows, and ignores all
+  /// messages. To the others it looks partitioned.
+  package var isSuspended = false
   /// The record that it commits when it hands over, opaque; nil when there is none.
   public var farewell: Bytes?
 
@@ -131,6 +134,7 @@ public struct RaftNode: Hashable, Sendable {
   public mutating func step(_ inputs: [Input], at now: Instant) -> Effects {
     precondition(now >= self.now, "RaftNode: time fell from \(self.now) to \(now)")
     self.now = now
+    if isSuspended, leader != nil || role.follower == nil { follow(nil, in: term) }
     for input in inputs { take(input) }
     conclude()
     var done = Effects()
@@ -145,7 +149,7 @@ public struct RaftNode: Hashable, Sendable {
 
   private mutating func take(_ input: Input) {
     switch input {
-    case .received(let envelope): receive(envelope)
+    case .received(let envelope): if !isSuspended { receive(envelope) }
     case .propose(let proposals, let time): propose(proposals, time)
     case .read(let tickets): read(tickets)
     case .readByLease(let tickets): readByLease(tickets)
@@ -212,6 +216,7 @@ extension RaftNode {
   /// everything that it knows to be chosen, and its state is right.
   var mayCampaign: Bool {
     mayVote && decides && log.faulty.isEmpty && stateIsSound && log.last.index >= chosen
+      && !isSuspended
   }
 
   /// Whether this node is a voter, or was one before a configuration that may not be committed: its

@@ -65,7 +65,7 @@ extension ClientError {
   /// call may succeed here later.
   var isOutage: Bool {
     [.notLeader, .noQuorum, .timeout, .connectionLost, .starting, .stopping, .transferring]
-      .contains(code) && self != .notMember && self != .noUsers
+      .contains(code) && self != .notMember && self != .noUsers && !isSuperseded
   }
 
   var isDenial: Bool { code == .unauthenticated || code == .permissionDenied }

@@ -115,6 +115,7 @@ struct Requests: Sendable {
   /// goes back instead, so that no call is forwarded twice.
   private mutating func enqueue(_ ticket: Ticket, _ node: inout ReplicaState) {
     guard let call = calls[ticket] else { return }
+    if let error = node.supersededError { return fail(ticket, error, &node) }
     if case .peer = call.origin { return fail(ticket, .notLeader(node.leaderHint), &node) }
     if case .queued = call.stage {} else { calls.move(ticket, to: .queued(since: node.now)) }
     queued.append(ticket)

@@ -324,6 +324,7 @@ struct Watches: Sendable {
       return .transient(.stopping, "this node is stopping; \(advice)", leader: leader)
     }
     if node.isRemoved { return .notMember }
+    if let error = node.supersededError { return error }
     if node.missesEntries {
       let problem = node.diskIsFull ? "is full" : "does not respond"
       return .transient(.timeout, "this node's disk \(problem); \(advice)")
@@ -335,7 +336,9 @@ struct Watches: Sendable {
 
 extension ReplicaState {
   /// Whether waiting for a leader is futile.
-  fileprivate var sendsClientsAway: Bool { isStopping || isRemoved || missesEntries }
+  fileprivate var sendsClientsAway: Bool {
+    isStopping || isRemoved || missesEntries || supersededError != nil
+  }
 
   /// The leader stops sending to a follower that acknowledges nothing, and goes on without it.
   fileprivate var missesEntries: Bool { diskIsHung && !core.isLeader }

@@ -99,6 +99,7 @@ extension Status {
     case .timeout: self = .timedOut
     case .overloaded: self = .tooManyRequests
     case .diskFull, .memoryFull: self = .noSpace
+    case .stopping where error.isSuperseded: self = Status(.unavailable, error.message)
     case .starting, .stopping: self = .stopped
     case .transferring: self = .leaderChanged
     case .transferFailed: self = .timedOut

@@ -251,10 +251,9 @@ extension ClientConnection {
       return turnAway()
     }
     if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
-    if request.route === NodeRoutes.status, request.fields.credential == nil,
-      certificate == .rootCertificate
+    if certificate == .rootCertificate, request.fields.credential == nil,
+      Routes.openToRootCertificate.contains(where: { $0 === request.route })
     {
-      // Founding and recovery ask nodes that have no leader, and so cannot look up users.
       request.credential = .rootCertificate
       carryOut(request)
     } else if server.services.requiresAuthentication || request.fields.credential != nil {

@@ -5,8 +5,12 @@ enum Routes {
   static let table: [Route] =
     KeyRoutes.all + RangeRoutes.all + TransactionRoutes.all + WatchRoutes.all + LeaseRoutes.all
     + LockRoutes.all + ElectionRoutes.all + WebSessionRoutes.all + ClusterRoutes.all
+    + EpochRoutes.all
     + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + AddressRoutes.all + ServiceRoutes.all
     + RightsRoutes.all + MomentRoutes.all + NodeRoutes.all + OpenAPIRoutes.all + EtcdRoutes.all
+
+  /// Founding and recovery use these on nodes that have no leader, and so may not know the users.
+  static let openToRootCertificate = [NodeRoutes.status, EpochRoutes.list, EpochRoutes.dismiss]
 
   private static let keyPrefix: StaticString = "/v1/kv/"
 

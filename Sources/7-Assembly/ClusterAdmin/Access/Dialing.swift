@@ -3,6 +3,8 @@ internal import Certificates
 internal import FoundationEssentials
 internal import Glibc
 package import KeyValueClient
+internal import LinuxNetwork
+internal import NIOCore
 internal import NetworkTypes
 internal import Synchronization
 
@@ -60,18 +62,25 @@ package enum Dialing {
   /// read its directory needs to say nothing.
   package static func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
     guard !isEncrypted else { return }
-    let inodes = sockets.filter { socket in
-      endpoints.contains { endpoint in
-        guard let place = IPAddress(endpoint.host), socket.port == endpoint.port else {
-          return false
-        }
-        // A wildcard serves other machines' addresses in name only.
-        return socket.address == place
-          || endpoint.isOfThisMachine && socket.serves(place, endpoint.port)
-      }
-    }.map(\.inode)
+    let inodes = endpoints.flatMap { Self.sockets(sockets, at: $0) }.map(\.inode)
     guard !inodes.isEmpty, let data = PortOwner.kvnode(of: inodes) else { return }
     encrypt(asNodeIn: data)
+  }
+
+  /// The sockets that a connection to `endpoint` reaches.
+  static func sockets(_ all: [ListeningSocket], at endpoint: Endpoint) -> [ListeningSocket] {
+    let candidates = all.filter { $0.port == endpoint.port }
+    // A name is looked up only if it could matter, and as a node looks up its listen address.
+    guard !candidates.isEmpty,
+      let address = IPAddress(endpoint.host)
+        ?? (try? SocketAddress.makeAddressResolvingHost(endpoint.host, port: 0))?.ipAddress
+        .flatMap({ IPAddress($0) })
+    else { return [] }
+    // A wildcard serves only the addresses of this machine.
+    let isLocal = address.isLoopback || address.isUnspecified || HostInterface.isAssigned(address)
+    return candidates.filter {
+      $0.address == address || isLocal && $0.serves(address, endpoint.port)
+    }
   }
 
   /// The same for the node whose data is there, and which runs.

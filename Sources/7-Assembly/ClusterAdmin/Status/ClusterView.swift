@@ -1,6 +1,7 @@
 package import AdminSupport
 package import ClientProtocol
 package import KeyValueClient
+internal import NIOCore
 internal import RaftTypes
 
 /// The cluster as put together from the answers of several endpoints.
@@ -19,6 +20,8 @@ package struct ClusterView {
   package let document: [UInt8]
   /// What was asked, in order, and which node answered there.
   let asked: [(endpoint: Endpoint, node: NodeID?)]
+  /// One sentence for each endpoint that responded, but did not reveal its cluster.
+  package private(set) var warnings: [String] = []
 
   /// The answer of the newest term that knows a leader is believed; nodes that it could not reach,
   /// but we could, stand in for themselves. Nil when nobody answered.
@@ -62,15 +65,11 @@ extension ClusterView {
       return found.sorted { $0.0 < $1.0 }.map(\.1)
     }
     let answers = results.compactMap { try? $0.get() }
-    if let one = answers.first?.status.cluster,
-      let other = answers.first(where: { $0.status.cluster.number != one.number })
-    {
-      throw CommandFailure(
-        "the endpoints belong to two clusters: \(one) at \(answers[0].endpoint), "
-          + "\(other.status.cluster) at \(other.endpoint); specify the endpoints of only one "
-          + "cluster", status: .usage)
-    }
-    guard let view = ClusterView(answers) else {
+    let warnings = try await checkIdentities(endpoints, results, timeout)
+    guard var view = ClusterView(answers) else {
+      for case .failure(let error) in results where error.isSuperseded {
+        throw CommandFailure(error.message, status: .unavailable)
+      }
       for (endpoint, result) in zip(endpoints, results) {
         guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
           let reason = await Dialing.client(endpoint, within: timeout).reasonForNoLeader()
@@ -84,10 +83,7 @@ extension ClusterView {
           status: .unavailable)
       }
       // A node that refuses, or that is not trusted, is there all the same.
-      for case .failure(let error) in results
-      where ![.connectionLost, .timeout].contains(error.code)
-        || error.message.contains("certificate") || error.message.contains("TLS")
-      {
+      for case .failure(let error) in results where !error.isSilence {
         throw CommandFailure(error.message, status: CommandFailure.Status(error))
       }
       let asked = endpoints.map(\.description).joined(separator: ", ")
@@ -102,8 +98,37 @@ extension ClusterView {
       throw CommandFailure(
         "no node responds at \(asked): \(advice) or pass --endpoints", status: .unavailable)
     }
-    guard let answer = await view.answerBesideWitness(timeout) else { return view }
-    return ClusterView(answers + [answer]) ?? view
+    if let answer = await view.answerBesideWitness(timeout) {
+      view = ClusterView(answers + [answer]) ?? view
+    }
+    view.warnings = warnings
+    return view
+  }
+
+  /// Throws if the endpoints belong to several clusters. Those that rejected the request count too:
+  /// after a split, credentials may be valid on one side only.
+  /// - Returns: the warnings.
+  private static func checkIdentities(
+    _ endpoints: [Endpoint], _ results: [Result<Answer, ClientError>], _ timeout: Duration
+  ) async throws(CommandFailure) -> [String] {
+    var found: [(endpoint: Endpoint, cluster: ClusterID)] = []
+    var warnings: [String] = []
+    for (endpoint, result) in zip(endpoints, results) {
+      switch result {
+      case .success(let answer): found.append((endpoint, answer.status.cluster))
+      // A node with an empty disk belongs to no cluster.
+      case .failure(let error) where error.isSilence || error.code == .starting: break
+      case .failure(let error):
+        let probe = Dialing.client(endpoint, within: timeout).identifyCluster()
+        if let cluster = try? await probe.get() {
+          found.append((endpoint, cluster))
+        } else {
+          warnings.append("cannot tell which cluster \(endpoint) belongs to: \(error.message)")
+        }
+      }
+    }
+    try checkIsOneCluster(found)
+    return warnings
   }
 
   /// A witness has no VIP settings. If only witnesses have responded, this queries another member.
@@ -129,5 +154,13 @@ extension ClusterView {
     } catch {
       return .failure(error)
     }
+  }
+}
+
+extension ClientError {
+  /// Whether nothing responded. A TLS failure is a response.
+  var isSilence: Bool {
+    [.connectionLost, .timeout].contains(code) && !message.contains("certificate")
+      && !message.contains("TLS") && !message.hasPrefix("cannot verify the credentials")
   }
 }

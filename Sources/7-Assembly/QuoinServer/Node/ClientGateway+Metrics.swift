@@ -46,6 +46,14 @@ extension ClientGateway {
         "Age of the oldest acknowledged write that this node may lack. Learners only.",
         Double(lag.milliseconds) / 1000)
     }
+    let others = epochs?.monitor.epochs ?? []
+    page.gauge(
+      "quoin_superseded", "1 while a later recovery epoch keeps this node from accepting writes.",
+      others.contains { $0.state == .superseding } ? 1 : 0)
+    page.gauge(
+      "quoin_other_epochs",
+      "Later epochs and separate recoveries seen recently that only raise an alert.",
+      Double(others.count { $0.state == .seen }))
     write(loop.replica, to: &page)
     writeEtcdMetrics(to: &page)
   }

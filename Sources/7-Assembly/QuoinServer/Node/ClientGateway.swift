@@ -13,6 +13,7 @@ import PosixStorage
 import RaftCore
 import RaftTypes
 import Replica
+import WriteAheadLog
 
 /// What the protocols show of a working node beside its keys: status, metrics and snapshot files.
 final class ClientGateway: RequestPort {
@@ -30,6 +31,7 @@ final class ClientGateway: RequestPort {
   var backups: NodeBackups?
   var security: NodeSecurity?
   var reporter: StatusReporter?
+  var epochs: EpochService?
   weak var services: Services?
   weak var etcd: EtcdServer?
   /// Prepares large responses.
@@ -90,7 +92,7 @@ final class ClientGateway: RequestPort {
           name: "leader", isPassed: hasLeader,
           detail: hasLeader
             ? ""
-            : reporter?.rejection.map { "this node \($0)" }
+            : reporter?.exclusion.map { "this node \($0)" }
               ?? "no leader is known; check that a majority of the voters is running"),
         .init(name: "caught_up", isPassed: lack.isEmpty, detail: lack),
         .init(
@@ -139,4 +141,18 @@ final class ClientGateway: RequestPort {
   var addressLedger: AddressLedger { replica?.replica.state.store.addresses ?? AddressLedger() }
 
   func announceAddress() { address?.announce() }
+
+  var epochReport: EpochReport? {
+    guard let monitor = epochs?.monitor, let core = replica?.replica.state.core else { return nil }
+    let members = core.membership?.members.values ?? []
+    return EpochReport(
+      cluster: monitor.record.cluster, node: core.id,
+      members: members.map { EpochReport.MemberAddress(id: $0.id, client: $0.clientAddress) },
+      epochs: monitor.epochs)
+  }
+
+  func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
+    guard let epochs else { preconditionFailure("ClientGateway: used before the node was built") }
+    epochs.dismiss(epoch, completion)
+  }
 }

@@ -61,7 +61,7 @@ final class Node: RunningNode {
         loop.execute { for input in inputs { target.value?.offer(input) } }
       }, failed: { reason in loop.execute { ended.fail(StartFault.failed(reason)) } })
     storage = StorageWorker(disk.log, on: disk.files, mailbox: mailbox)
-    let settings = ReplicaSettings(configuration, identity)
+    let settings = ReplicaSettings(configuration, disk)
     snapshots = SnapshotWorkers(
       on: disk.files, storage: storage, mailbox: mailbox,
       chunkBytes: settings.limits.chunkBytes, log: log)
@@ -119,6 +119,11 @@ final class Node: RunningNode {
     gateway.snapshots = snapshots
     gateway.security = security
     gateway.reporter = StatusReporter(gateway, configuration.leadership, on: loop)
+    gateway.epochs = EpochService(disk, on: loop, log: log)
+    gateway.epochs?.didChange = { [weak gateway] in
+      gateway?.replica?.offer(.superseded($0))
+      gateway?.reporter?.publishRemarks()
+    }
     security.memberHosts = { [weak replica, id = configuration.id] in
       let own = replica?.replica.state.core.membership?.members[id]
       return own.flatMap { Endpoint($0.clientAddress) }.map { [$0.host] } ?? []
@@ -206,6 +211,8 @@ final class Node: RunningNode {
     return server.drain(within: .seconds(1)).and(released).and(idle).assumeIsolated().flatMap { _ in
       self.hub.close()
     }.flatMap {
+      self.gateway.epochs?.stop() ?? self.loop.makeSucceededVoidFuture()
+    }.flatMap {
       let backedUp = self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
       // The others know that this node is gone, so what follows delays nobody. The log comes first,
       // because a snapshot must not be ahead of it.
@@ -253,6 +260,7 @@ extension Node: PeerHubDelegate {
   }
   func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {
     gateway.reporter?.rejections[peer] = nil
+    gateway.epochs?.forget(peer)
     log.info("connected to node \(peer.number)")
   }
   func peerHub(
@@ -264,6 +272,9 @@ extension Node: PeerHubDelegate {
   func peerHub(_ hub: PeerHub, metCopyOf node: NodeID, at address: String) {
     replica.offer(.copyMet(node, at: address))
   }
+  func peerHub(_ hub: PeerHub, metOtherEpoch sighting: EpochSighting) {
+    gateway.epochs?.observe(sighting, in: replica.replica.state.core.membership)
+  }
   func peerHub(_ hub: PeerHub, takenInBy cluster: ClusterID) {
     preconditionFailure("Node: taken in by \(cluster), though it belongs to a cluster")
   }
@@ -272,6 +283,7 @@ extension Node: PeerHubDelegate {
   }
   func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: LinkFailure) {
     gateway.reporter?.note(failure, of: peer)
+    if case .unreachable = failure { gateway.epochs?.forget(peer) }
     switch failure {
     case .refused(.unknownMember(configuration.id)):
       replica.offer(.rejected(by: peer))
@@ -309,7 +321,8 @@ extension ReplicaFault {
 }
 
 extension ReplicaSettings {
-  init(_ configuration: NodeConfiguration, _ identity: DiskIdentity) {
+  init(_ configuration: NodeConfiguration, _ disk: RecoveredDisk) {
+    let identity = disk.recovery.identity
     self.init(
       id: identity.node, incarnation: identity.incarnation, cluster: identity.cluster,
       consensus: configuration.consensus, pid: UInt32(getpid()),
@@ -320,6 +333,7 @@ extension ReplicaSettings {
     addressTerms = configuration.virtualAddress.terms(configuration.consensus)
     isWitness = configuration.leadership == .witness
     makesBackups = configuration.backups != nil
+    supersession = disk.epochs.supersessions.first
     servesAddresses = !configuration.services.networks.isEmpty
   }
 }

@@ -270,7 +270,8 @@ final class NodeService: Sendable {
       let isCopy = self.state.withLockedValue { $0.lock?.isCopied == true }
       return RecoveredDisk(
         files: files, log: wal, recovery: recovery, store: store ?? Store(), began: began,
-        moved: try MovedMembers.read(files), shutdown: isCopy ? nil : shutdown)
+        moved: try MovedMembers.read(files), shutdown: isCopy ? nil : shutdown,
+        epochs: try EpochRecord.read(files, of: recovery.identity.cluster))
     }
   }
 }
@@ -315,4 +316,5 @@ struct RecoveredDisk: @unchecked Sendable {
   let moved: MovedMembers?
   /// Nil unless the last stop was clean.
   let shutdown: CleanShutdown?
+  let epochs: EpochRecord
 }

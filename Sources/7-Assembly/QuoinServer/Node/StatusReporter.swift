@@ -21,6 +21,7 @@ final class StatusReporter {
   private let loop: any EventLoop
   private let host = ProcessFacts.hostName
   private var next: Scheduled<Void>?
+  private var details = NodeDetails()
 
   private let leadership: LeadershipPreference
   /// For how many reports in a row this node has been a follower that could lead.
@@ -43,22 +44,14 @@ final class StatusReporter {
     let epoch = gateway.replica?.replica.state.settings.cluster?.epoch ?? 0
     let cause: String? =
       switch failure {
-      case .refused(.otherEpoch(let cluster)) where cluster.epoch > epoch:
-        """
-        it is in recovery \(cluster.epochText); to join it, run kvctl setup --join TOKEN \
-        --reset on the rejected node
-        """
       case .refused(.otherEpoch(let cluster)) where cluster.epoch < epoch:
         """
         that node has the data of an earlier recovery epoch (from before the cluster was \
         last recovered or restored); rejoin it by running kvctl setup --join TOKEN --reset \
         on it
         """
-      case .refused(.otherEpoch):
-        """
-        the two nodes were recovered separately; choose whose data to keep, and run kvctl setup \
-        --join TOKEN --reset on the other node
-        """
+      // `EpochMonitor` reports later epochs and other recoveries.
+      case .refused(.otherEpoch): nil
       case .refused(.otherCluster(let cluster)):
         "that node belongs to cluster \(cluster); check the peer addresses"
       case .refused(.unknownMember):
@@ -74,15 +67,31 @@ final class StatusReporter {
   }
 
   /// The first rejection by a member.
-  var rejection: String? {
+  private var rejection: String? {
     let members = gateway.replica?.replica.state.core.membership?.members
     return rejections.first { members?[$0.0] != nil }?.1
   }
 
+  /// What is wrong between this node and its peers, the most serious first.
+  private var remarks: [String] {
+    (gateway.epochs?.monitor.remarks ?? []) + (rejection.map { [$0] } ?? [])
+  }
+
+  /// Why this node is excluded from consensus, or a member rejects it.
+  var exclusion: String? {
+    remarks.first {
+      $0.hasPrefix(NodeStatus.supersededRemark) || $0.hasPrefix(NodeStatus.rejectedRemark)
+    }
+  }
+
+  /// Updates the node's status without waiting for the next report.
+  func publishRemarks() { gateway.replica?.offer(.details(details, remarks: remarks)) }
+
   private func report() {
     guard let loop = gateway.replica else { return }
+    gateway.epochs?.update()
     let now = time(nil)
-    var details = NodeDetails()
+    details = NodeDetails()
     (details.host, details.version) = (host, ProcessFacts.version)
     details.uptimeSeconds = ProcessFacts.uptimeSeconds
     if let made = gateway.backups?.made, made > 0 {
@@ -102,7 +111,7 @@ final class StatusReporter {
       seekLeadership(after: delay, loop.replica.state.core)
     }
     details.lagMilliseconds = lag.current?.milliseconds
-    loop.offer(.details(details, remarks: rejection.map { [$0] } ?? []))
+    publishRemarks()
   }
 
   private func seekLeadership(after delay: TimeSpan, _ core: RaftNode) {

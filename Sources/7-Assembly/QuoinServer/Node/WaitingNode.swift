@@ -93,4 +93,5 @@ extension WaitingNode: PeerHubDelegate {
     _ hub: PeerHub, met peer: NodeID, on disk: DiskIncarnation, understanding level: Level
   ) {}
   func peerHub(_ hub: PeerHub, metCopyOf node: NodeID, at address: String) {}
+  func peerHub(_ hub: PeerHub, metOtherEpoch sighting: EpochSighting) {}
 }

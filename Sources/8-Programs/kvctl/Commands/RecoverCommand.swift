@@ -16,7 +16,7 @@ struct RecoverCommand: ParsableCommand {
       data directory and add it again with kvctl member add. See docs/guides/RECOVERY.md for the \
       full procedure.
       """,
-    subcommands: [Plan.self, Apply.self, RecoverAddress.self])
+    subcommands: [Plan.self, Apply.self, RecoverAddress.self, RecoverDismiss.self])
 
   /// The directories that are left.
   struct Subject: ParsableArguments {
@@ -24,6 +24,12 @@ struct RecoverCommand: ParsableCommand {
       help: ArgumentHelp(
         "Data directories of stopped nodes, such as /var/lib/quoin/n1.", valueName: "dir"))
     var directories: [String]
+
+    func warnIfSuperseded() {
+      for warning in directories.compactMap(EpochDismissal.warningBeforeRecovery) {
+        Terminal.complain(warning)
+      }
+    }
 
     func validate() throws {
       let names = try directories.map { try Paths.absolute($0) }
@@ -51,6 +57,7 @@ struct RecoverCommand: ParsableCommand {
       for directory in subject.directories { try StoppedNodes.checkIsIdle(directory) }
       let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
       let state = try ReplayedState(plan)
+      subject.warnIfSuperseded()
       try Printer.print(as: output.format, json: plan.document(state), plan.lines(state))
     }
   }
@@ -95,6 +102,7 @@ struct RecoverCommand: ParsableCommand {
         let application = try RecoveryApplication(plan, state, keeping: kept)
         for line in plan.lines(state, withNext: false) { try printer.line(line) }
         try printer.flush()
+        subject.warnIfSuperseded()
         try refuseNeedless(plan)
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
         try application.run()

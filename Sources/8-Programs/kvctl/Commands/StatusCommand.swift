@@ -1,13 +1,15 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import RaftTypes
 
 struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status", abstract: "Show the status of the cluster and its nodes.",
     discussion: """
       Queries every endpoint and combines the responses. -o json prints the response of GET \
-      /v1/cluster from the most up-to-date node. Exits with 4 if the cluster has no leader.
+      /v1/cluster from the most up-to-date node. Exits with 4 if the cluster has no leader. \
+      Fails if the endpoints belong to different clusters, recovery epochs or recoveries.
 
       Examples:
         kvctl status
@@ -20,7 +22,9 @@ struct StatusCommand: AsyncParsableCommand {
 
   func run() async throws {
     let view = try await ClusterView.gather(
-      connection.resolved(), timeout: min(connection.timeout.duration, .milliseconds(1500)))
+      connection.resolvedWithoutVIPCheck(),
+      timeout: min(connection.timeout.duration, .milliseconds(1500)))
+    for warning in view.warnings { Terminal.complain(warning) }
     var printer = Printer()
     switch output.format {
     case .json:
@@ -32,6 +36,11 @@ struct StatusCommand: AsyncParsableCommand {
     }
     try printer.flush()
     guard view.status.leader != nil else {
+      if let node = view.status.nodes.first(where: \.isSuperseded) {
+        throw CommandFailure(
+          "the cluster accepts no writes: node \(node.id.number) \(node.remarks[0])",
+          status: .unavailable)
+      }
       throw CommandFailure(
         "the cluster has no leader: a majority of the voters must be running and able to reach "
           + "each other",

@@ -24,16 +24,17 @@ struct TopCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let endpoints = try connection.resolved()
+    let endpoints = try connection.resolvedWithoutVIPCheck()
     Interruption.watch()
     var before: (revision: UInt64, at: ContinuousClock.Instant)?
     while !Interruption.isRequested {
       var lines: [String]
       do throws(CommandFailure) {
-        let status = try await ClusterView.gather(endpoints, timeout: .seconds(1)).status
+        let view = try await ClusterView.gather(endpoints, timeout: .seconds(1))
+        let status = view.status
         let now = ContinuousClock.now
         let revision = status.revision.number
-        lines = StatusScreen(status: status).lines
+        lines = StatusScreen(status: status).lines + view.warnings.map { Terminal.styled($0, .red) }
         if let before, revision >= before.revision {
           let rate = Double(revision - before.revision) / ((now - before.at) / .seconds(1))
           lines.insert("writes   \(Figures.grouped(Int(rate.rounded()))) /s", at: 3)

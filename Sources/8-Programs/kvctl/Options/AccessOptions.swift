@@ -76,8 +76,26 @@ struct AccessOptions: ParsableArguments {
     return try ConnectionOptions.places(endpoints ?? saved?.urls.joined(separator: ","))
   }
 
-  /// The same; and this process asks as that user, or as the one who is usual there.
+  /// The endpoints to use. Also selects the credentials of this process.
   func resolve(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
+    try checkingVIP(resolveWithoutVIPCheck(endpoints), given: endpoints)
+  }
+
+  /// The result of the VIP check, which a command may need several times.
+  private static let checked = Mutex<[[Endpoint]: [Endpoint]]>([:])
+
+  /// `found` without a VIP that another cluster may hold, unless the user has chosen the endpoints.
+  func checkingVIP(_ found: [Endpoint], given: String?) throws(CommandFailure) -> [Endpoint] {
+    guard try savedContext(beside: given) == nil,
+      try ConnectionOptions.named(given ?? Environment.current["QUOIN_ENDPOINTS"]) == nil
+    else { return found }
+    if let known = Self.checked.withLock({ $0[found] }) { return known }
+    let usable = try VIPCheck(found, sockets: ListeningSocket.all()).run { Terminal.complain($0) }
+    Self.checked.withLock { $0[found] = usable }
+    return usable
+  }
+
+  func resolveWithoutVIPCheck(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
     let places = try places(endpoints)
     if ClientCredentials.ofProcess == nil {
       ClientCredentials.ofProcess = try SignIn.credentials(user, places)

@@ -30,12 +30,19 @@ struct ConnectionOptions: ParsableArguments {
 
   func resolved() throws(CommandFailure) -> [Endpoint] { try access.resolve(endpoints) }
 
+  /// Includes a VIP that another cluster holds, for commands that report on that.
+  func resolvedWithoutVIPCheck() throws(CommandFailure) -> [Endpoint] {
+    try access.resolveWithoutVIPCheck(endpoints)
+  }
+
   /// The endpoints given, or found in the environment, or those of this machine.
   static func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
     let sockets = ListeningSocket.all()
     let named = try named(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
     let found = named ?? Self.usual(sockets)
-    Dialing.encrypt(asNodesAt: found, sockets)
+    // Another cluster, with another CA, may hold the VIP.
+    let nodes = named ?? VIPCheck(found, sockets: sockets).nodes
+    Dialing.encrypt(asNodesAt: nodes.isEmpty ? found : nodes, sockets)
     if named == nil, !Dialing.isEncrypted, InstalledNode.isOutOfReach {
       Departure.hint.withLock { $0 = "on a member, run kvctl as root, or use kvctl login URL" }
     }

@@ -60,7 +60,7 @@ struct AuthCommand: AsyncParsableCommand {
         configuration.credentials = .password(user: "root", password: password)
         let token = try await KeyValueClient(configuration).signIn(
           user: "root", password: password)
-        try LoginFile.keep(token, for: try connection.resolved())
+        try LoginFile.keep(token, for: try connection.resolvedWithoutVIPCheck())
       }
       Terminal.write("authentication is enabled: use kvctl login, or --user NAME\n", to: .error)
     }

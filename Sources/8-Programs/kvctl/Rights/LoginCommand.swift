@@ -79,8 +79,11 @@ struct LoginCommand: AsyncParsableCommand {
       try context.map { try connection.access.places(nil, in: $0) }
       ?? connection.access.places(connection.endpoints)
     let (name, password) = try SignIn.nameAndPassword(connection.access.user ?? user ?? "root")
+    let usable =
+      try context == nil
+      ? connection.access.checkingVIP(endpoints, given: connection.endpoints) : endpoints
     var configuration = ClientConfiguration(
-      toward: endpoints, deadline: connection.timeout.duration)
+      toward: usable, deadline: connection.timeout.duration)
     configuration.credentials = .password(user: name, password: password)
     let token = try await KeyValueClient(configuration).signIn(user: name, password: password)
     try LoginFile.keep(token, for: endpoints)

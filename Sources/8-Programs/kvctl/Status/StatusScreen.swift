@@ -30,7 +30,8 @@ struct StatusScreen {
     let quorum =
       "\(reachable) of \(voters.count) voters reachable, \(needed) needed" + stragglers + others
     guard status.leader != nil, reachable >= needed else {
-      return Terminal.styled("no quorum", .red) + "   \(quorum)"
+      let problem = status.nodes.contains(where: \.isSuperseded) ? "superseded" : "no quorum"
+      return Terminal.styled(problem, .red) + "   \(quorum)"
     }
     guard voters.count(where: \.canStore) >= needed else {
       return Terminal.styled("cannot write", .red) + "   \(quorum); too few have a working disk"

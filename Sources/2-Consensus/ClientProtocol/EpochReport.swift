@@ -1,0 +1,72 @@
+package import RaftTypes
+
+/// What one node knows of other recovery epochs of its cluster.
+package struct EpochReport: Hashable, Sendable {
+  /// What another epoch means to the node. The raw value is its name in JSON.
+  package enum State: String, Hashable, Sendable {
+    /// The node accepts no writes because of it.
+    case superseding
+    /// The node alerts, and keeps serving.
+    case seen
+    case dismissed
+  }
+
+  package let cluster: ClusterID
+  package let node: NodeID
+  /// The client address of each member, so that a tool can reach them all without a leader.
+  package let members: [MemberAddress]
+  package let epochs: [Epoch]
+
+  /// A member and its `host:port` for clients.
+  package struct MemberAddress: Hashable, Sendable {
+    package let id: NodeID
+    package let client: String
+
+    package init(id: NodeID, client: String) { (self.id, self.client) = (id, client) }
+  }
+
+  /// Another epoch of the node's cluster.
+  package struct Epoch: Hashable, Sendable {
+    package let cluster: ClusterID
+    package let state: State
+
+    package init(_ cluster: ClusterID, _ state: State) {
+      (self.cluster, self.state) = (cluster, state)
+    }
+  }
+
+  package init(cluster: ClusterID, node: NodeID, members: [MemberAddress], epochs: [Epoch]) {
+    (self.cluster, self.node, self.members, self.epochs) = (cluster, node, members, epochs)
+  }
+}
+
+extension ClusterID {
+  /// The command that dismisses this epoch.
+  package var dismissCommand: String { "kvctl recover dismiss \(epoch) --id \(epochID)" }
+
+  /// Another recovery epoch of this cluster; nil if a number is out of range.
+  package func recovery(epoch: UInt64, id: UInt64) -> ClusterID? {
+    let other = ClusterID(number, epoch: epoch).with(epochID: id)
+    return other.epoch == epoch && other.epochID == id ? other : nil
+  }
+}
+
+extension NodeStatus {
+  /// Begins the remark of a node that a later epoch has superseded.
+  package static let supersededRemark = "is superseded by recovery"
+
+  package var isSuperseded: Bool { remarks.contains { $0.hasPrefix(Self.supersededRemark) } }
+}
+
+extension ClientError {
+  /// Retryable, because another of the client's endpoints may belong to the later epoch. The code
+  /// is one that released nodes can decode in the response to a forwarded request.
+  package static func superseded(_ node: NodeID, remark: String) -> ClientError {
+    ClientError(.stopping, "node \(node.number) \(remark)", outcome: .notApplied, retryable: true)
+  }
+
+  /// Unlike an outage, this does not end by itself.
+  package var isSuperseded: Bool {
+    code == .stopping && message.contains(NodeStatus.supersededRemark)
+  }
+}

@@ -1,0 +1,124 @@
+internal import BinaryCodec
+package import RaftTypes
+
+/// A later epoch that has responded at the address of a voter.
+package struct Supersession: Hashable, Sendable {
+  package let epoch: ClusterID
+  package let voter: NodeID
+
+  package init(by epoch: ClusterID, at voter: NodeID) { (self.epoch, self.voter) = (epoch, voter) }
+}
+
+/// The file `epochs` of a data directory: the recovery epochs that supersede the node, and those
+/// that an operator has dismissed.
+///
+///     cluster NUMBER EPOCH ID
+///     superseded EPOCH ID VOTER
+///     dismissed EPOCH ID
+///
+/// The first line names the epoch in which the file was written. A recovery, a restore or a rejoin
+/// puts the directory into another epoch, which voids the supersessions without a second write.
+package struct EpochRecord: Hashable, Sendable {
+  /// Why an epoch cannot be dismissed.
+  package struct DismissalError: Error, Hashable, CustomStringConvertible {
+    package let description: String
+  }
+
+  /// The node's own epoch.
+  package let cluster: ClusterID
+  package private(set) var supersessions: [Supersession] = []
+  package private(set) var dismissed: [ClusterID] = []
+
+  package init(of cluster: ClusterID) { self.cluster = cluster }
+
+  /// - Returns: whether it was added. One that does not fit is met again after a dismissal.
+  package mutating func add(_ new: Supersession) -> Bool {
+    guard !dismissed.contains(new.epoch), supersessions.count < Limits.supersessions,
+      !supersessions.contains(where: { $0.epoch == new.epoch })
+    else { return false }
+    supersessions.append(new)
+    return true
+  }
+
+  /// From now on `epoch` supersedes nothing. May be repeated.
+  package mutating func dismiss(_ epoch: ClusterID) throws(DismissalError) {
+    guard epoch != cluster, epoch.epoch >= cluster.epoch else {
+      throw DismissalError(
+        description:
+          "cannot dismiss recovery \(epoch.epochText) on a node that is in \(cluster.epochText): "
+          + "specify a later epoch or another recovery, as kvctl status shows it")
+    }
+    guard !dismissed.contains(epoch) else { return }
+    guard dismissed.count < Limits.dismissedEpochs else {
+      throw DismissalError(
+        description:
+          "this node has dismissed \(dismissed.count) epochs, which is the limit: stop it, and "
+          + "remove old lines from the file \(OnDiskFormat.epochFile) in its data directory")
+    }
+    dismissed.append(epoch)
+    supersessions.removeAll { $0.epoch == epoch }
+  }
+
+  /// What the file says about a node of `cluster`; an empty record if there is no file.
+  package static func read(
+    _ files: some FileSystem, of cluster: ClusterID
+  ) throws(LogFault) -> EpochRecord {
+    let bytes: [UInt8]
+    do throws(FileFault) {
+      let file = try files.open(OnDiskFormat.epochFile)
+      bytes = try file.read(min(try file.size(), Limits.epochFile), at: 0)
+    } catch {
+      if case .notFound = error { return EpochRecord(of: cluster) }
+      throw LogFault(error)
+    }
+    let stored = try parse(String(decoding: bytes, as: UTF8.self))
+    guard stored.cluster != cluster else { return stored }
+    var record = EpochRecord(of: cluster)
+    record.dismissed = stored.dismissed.filter {
+      $0.number == cluster.number && $0.epoch >= cluster.epoch && $0 != cluster
+    }
+    return record
+  }
+
+  /// Replaces the file; durable when it returns.
+  package func write(_ files: some FileSystem) throws(LogFault) {
+    var text = "cluster \(cluster.number) \(cluster.epoch) \(cluster.epochID)\n"
+    for entry in supersessions {
+      text += "superseded \(entry.epoch.epoch) \(entry.epoch.epochID) \(entry.voter.number)\n"
+    }
+    for epoch in dismissed { text += "dismissed \(epoch.epoch) \(epoch.epochID)\n" }
+    try files.replace(OnDiskFormat.epochFile, with: Array(text.utf8))
+  }
+
+  private static func parse(_ text: String) throws(LogFault) -> EpochRecord {
+    var record: EpochRecord?
+    for (index, line) in text.split(separator: "\n").enumerated() {
+      let words = line.split(separator: " ")
+      let numbers = words.dropFirst().compactMap { UInt64($0) }
+      guard numbers.count == words.count - 1 else { throw damaged(line: index + 1) }
+      func epoch(of number: UInt64, at first: Int) -> ClusterID {
+        ClusterID(number, epoch: numbers[first]).with(epochID: numbers[first + 1])
+      }
+      if words[0] == "cluster", numbers.count == 3, record == nil {
+        record = EpochRecord(of: epoch(of: numbers[0], at: 1))
+      } else if words[0] == "superseded", numbers.count == 3, let own = record?.cluster {
+        _ = record?.add(Supersession(by: epoch(of: own.number, at: 0), at: NodeID(numbers[2])))
+      } else if words[0] == "dismissed", numbers.count == 2, let own = record?.cluster {
+        record?.dismissed.append(epoch(of: own.number, at: 0))
+      } else {
+        throw damaged(line: index + 1)
+      }
+    }
+    guard let record else { throw damaged(line: 1) }
+    return record
+  }
+
+  private static func damaged(line: Int) -> LogFault {
+    .damaged(
+      Damage(
+        path: OnDiskFormat.epochFile, offset: 0, finding: "line \(line) is invalid",
+        remedy:
+          "copy the file from another member, or remove it; the node then forgets which recovery "
+          + "epochs supersede it and which were dismissed"))
+  }
+}

@@ -1,0 +1,84 @@
+internal import ClientProtocol
+internal import JSONText
+internal import RaftTypes
+
+extension ReplyReader {
+  /// The cluster and recovery that a document names; fails if the node belongs to none.
+  static func cluster(_ scanner: inout JSONScanner) throws(JSONFault) -> ClusterID {
+    try epochDocument(&scanner) { _, _ in false }
+  }
+
+  /// The document of `GET /v1/cluster/epochs`.
+  static func epochReport(_ scanner: inout JSONScanner) throws(JSONFault) -> EpochReport {
+    var node: NodeID?
+    var addresses: [EpochReport.MemberAddress] = []
+    var epochs: [(number: UInt64, id: UInt64, state: EpochReport.State)] = []
+    let own = try epochDocument(&scanner) { name, scanner throws(JSONFault) in
+      switch name {
+      case "node": node = NodeID(try scanner.readUInt64())
+      case "members":
+        try scanner.beginArray()
+        while try scanner.nextElement() { addresses.append(try memberAddress(&scanner)) }
+      case "epochs":
+        try scanner.beginArray()
+        while try scanner.nextElement() { epochs.append(try otherEpoch(&scanner)) }
+      default: return false
+      }
+      return true
+    }
+    return EpochReport(
+      cluster: own, node: try required(node, "node"), members: addresses,
+      epochs: epochs.compactMap { other in
+        own.recovery(epoch: other.number, id: other.id).map { EpochReport.Epoch($0, other.state) }
+      })
+  }
+
+  private static func epochDocument(
+    _ scanner: inout JSONScanner, rest: (String, inout JSONScanner) throws(JSONFault) -> Bool
+  ) throws(JSONFault) -> ClusterID {
+    var (found, id): (ClusterID?, UInt64?)
+    try members(&scanner) { name, scanner throws(JSONFault) in
+      switch name {
+      case "cluster": found = try clusterID(&scanner)
+      case "epoch_id": id = try scanner.readUInt64()
+      default: return try rest(name, &scanner)
+      }
+      return true
+    }
+    let own = try required(found, "cluster")
+    return id.map { own.with(epochID: $0) } ?? own
+  }
+
+  private static func memberAddress(
+    _ scanner: inout JSONScanner
+  ) throws(JSONFault) -> EpochReport.MemberAddress {
+    var (id, client): (UInt64?, String?)
+    try members(&scanner) { name, scanner throws(JSONFault) in
+      switch name {
+      case "id": id = try scanner.readUInt64()
+      case "client": client = try scanner.readString()
+      default: return false
+      }
+      return true
+    }
+    return EpochReport.MemberAddress(
+      id: NodeID(try required(id, "id")), client: try required(client, "client"))
+  }
+
+  private static func otherEpoch(
+    _ scanner: inout JSONScanner
+  ) throws(JSONFault) -> (number: UInt64, id: UInt64, state: EpochReport.State) {
+    var (number, id): (UInt64?, UInt64?)
+    var state: EpochReport.State?
+    try members(&scanner) { name, scanner throws(JSONFault) in
+      switch name {
+      case "epoch": number = try scanner.readUInt64()
+      case "epoch_id": id = try scanner.readUInt64()
+      case "state": state = EpochReport.State(rawValue: try scanner.readString())
+      default: return false
+      }
+      return true
+    }
+    return (try required(number, "epoch"), try required(id, "epoch_id"), state ?? .seen)
+  }
+}

@@ -1,0 +1,231 @@
+package import AdminSupport
+internal import ClientProtocol
+package import KeyValueClient
+internal import NIOCore
+internal import PosixStorage
+package import RaftTypes
+internal import WriteAheadLog
+
+/// Dismisses a recovery epoch on each member in turn. It needs no quorum: a superseded cluster has
+/// none.
+package struct EpochDismissal {
+  /// What became of each member.
+  package struct Outcome {
+    package let epoch: ClusterID
+    package var dismissed: [NodeID] = []
+    /// One sentence for each member that did not respond, or whose address another cluster has.
+    package var skipped: [String] = []
+    /// One sentence for each member that responded with an error.
+    package var failed: [String] = []
+  }
+
+  private enum Response: Sendable {
+    case report(EpochReport)
+    /// - Parameter cluster: nil if that is unknown too.
+    case failure(ClientError, cluster: ClusterID?)
+  }
+
+  private let number: UInt64
+  private let id: UInt64?
+
+  /// - Parameter id: nil: the only recovery with this number that the nodes know.
+  package init(epoch number: UInt64, id: UInt64?) { (self.number, self.id) = (number, id) }
+
+  /// Dismisses the epoch on the nodes at `endpoints`, and on the other members of their cluster.
+  package func run(
+    at endpoints: [Endpoint], timeout: Duration
+  ) async throws(CommandFailure) -> Outcome {
+    var responses = await Self.query(endpoints, timeout)
+    let addresses = Self.reports(in: responses).flatMap(\.report.members)
+      .compactMap { Endpoint($0.client)?.secured(as: endpoints[0]) }
+    let others = Set(addresses).subtracting(endpoints).sorted { $0.description < $1.description }
+    responses += await Self.query(others, timeout)
+    let reports = Self.reports(in: responses)
+    guard !reports.isEmpty else { throw Self.failure(responses) }
+    let (epoch, cluster) = try choose(reports.map { ($0.report.cluster, $0.report.epochs) })
+    let targets = reports.filter { $0.report.cluster == cluster }
+    var outcome = Outcome(epoch: epoch)
+    var handled: Set<NodeID> = []
+    // A node's own address comes after the VIP, which may move meanwhile.
+    for (endpoint, report) in targets.reversed() where handled.insert(report.node).inserted {
+      do throws(ClientError) {
+        try await Dialing.client(endpoint, within: timeout).dismiss(epoch)
+        outcome.dismissed.append(report.node)
+      } catch {
+        outcome.failed.append("node \(report.node.number) at \(endpoint): \(error.message)")
+      }
+    }
+    outcome.dismissed.sort()
+    for member in targets.flatMap(\.report.members) where handled.insert(member.id).inserted {
+      let address = Endpoint(member.client)?.description
+      let response = responses.first { $0.endpoint.description == address }?.response
+      Self.note(member, of: cluster, response, in: &outcome)
+    }
+    return outcome
+  }
+
+  /// Dismisses the epoch in the data directories of stopped nodes.
+  package func run(in directories: [String]) throws(CommandFailure) -> Outcome {
+    var locks: [DirectoryLock] = []
+    defer { withExtendedLifetime(locks) {} }
+    var nodes: [(directory: String, id: NodeID, record: EpochRecord)] = []
+    for directory in directories {
+      let id = try PreparedEpoch.Directory(reading: directory).node
+      locks.append(try StoppedNodes.lock(directory))
+      nodes.append((directory, id, try Self.record(in: directory)))
+    }
+    let (epoch, _) = try choose(
+      nodes.map { node in
+        let superseding = node.record.supersessions.map {
+          EpochReport.Epoch($0.epoch, .superseding)
+        }
+        let dismissed = node.record.dismissed.map { EpochReport.Epoch($0, .dismissed) }
+        return (node.record.cluster, superseding + dismissed)
+      })
+    var outcome = Outcome(epoch: epoch)
+    for var node in nodes {
+      do {
+        try node.record.dismiss(epoch)
+        try node.record.write(PosixFileSystem(root: node.directory))
+        outcome.dismissed.append(node.id)
+      } catch {
+        outcome.failed.append("\(node.directory): \(error)")
+      }
+    }
+    return outcome
+  }
+
+  /// A warning if a later epoch has superseded the node in `directory`.
+  package static func warningBeforeRecovery(of directory: String) -> String? {
+    let first: Supersession?
+    do throws(CommandFailure) { first = try record(in: directory).supersessions.first } catch {
+      return error.message
+    }
+    return first.map {
+      "\(directory) is superseded by recovery \($0.epoch.epochText), so the cluster has been "
+        + "recovered already; another recovery creates a separate cluster. To resume this one "
+        + "instead, run \($0.epoch.dismissCommand)"
+    }
+  }
+
+  /// The epoch to dismiss, and the cluster on whose nodes to dismiss it.
+  func choose(
+    _ nodes: [(cluster: ClusterID, epochs: [EpochReport.Epoch])]
+  ) throws(CommandFailure) -> (epoch: ClusterID, on: ClusterID) {
+    let known = nodes.flatMap(\.epochs).filter { $0.cluster.epoch == number }
+    let open = known.filter { $0.state != .dismissed }
+    let ids =
+      id.map { [$0] } ?? Set((open.isEmpty ? known : open).map(\.cluster.epochID)).sorted()
+    guard ids.count < 2 else {
+      throw Self.usage(
+        "the nodes know several recoveries of epoch \(number), with the IDs "
+          + "\(ids.map { "\($0)" }.joined(separator: ", ")); choose one with --id")
+    }
+    guard let chosen = ids.first else {
+      throw Self.usage(
+        "no node that was reached has seen recovery epoch \(number); see kvctl status, or "
+          + "specify the epoch's ID with --id")
+    }
+    let clusters = Set(nodes.map(\.cluster)).filter {
+      $0.epoch < number || $0.epoch == number && $0.epochID != chosen
+    }
+    guard clusters.count < 2 else {
+      throw Self.usage(
+        "the nodes belong to \(clusters.map(\.fullName).sorted().joined(separator: " and ")); "
+          + "specify only nodes of the cluster to keep")
+    }
+    guard let cluster = clusters.first else {
+      throw Self.usage(
+        "the nodes that were reached are in recovery epoch \(number) or a later one; specify "
+          + "nodes of the cluster to keep")
+    }
+    guard let epoch = cluster.recovery(epoch: number, id: chosen) else {
+      throw Self.usage("the epoch or its ID is out of range; see kvctl status")
+    }
+    return (epoch, cluster)
+  }
+
+  private static func usage(_ problem: String) -> CommandFailure {
+    CommandFailure("\(problem); nothing was changed", status: .usage)
+  }
+
+  private static func record(in directory: String) throws(CommandFailure) -> EpochRecord {
+    let files = PosixFileSystem(root: directory, access: .readOnly)
+    do throws(LogFault) {
+      return try EpochRecord.read(files, of: LogContents.identity(files).cluster)
+    } catch {
+      throw CommandFailure("\(directory): \(error)")
+    }
+  }
+
+  // MARK: Running nodes
+
+  private static func query(
+    _ endpoints: [Endpoint], _ timeout: Duration
+  ) async -> [(endpoint: Endpoint, response: Response)] {
+    let found = await withTaskGroup(of: (Int, Response).self) { group in
+      for (index, endpoint) in endpoints.enumerated() {
+        group.addTask { (index, await query(endpoint, timeout)) }
+      }
+      return await group.reduce(into: [(Int, Response)]()) { $0.append($1) }
+    }
+    return found.sorted { $0.0 < $1.0 }.map { (endpoints[$0.0], $0.1) }
+  }
+
+  private static func query(_ endpoint: Endpoint, _ timeout: Duration) async -> Response {
+    let client = Dialing.client(endpoint, within: timeout)
+    do throws(ClientError) { return .report(try await client.epochReport()) } catch {
+      guard !error.isSilence else { return .failure(error, cluster: nil) }
+      return .failure(error, cluster: try? await client.identifyCluster().get())
+    }
+  }
+
+  private static func reports(
+    in responses: [(endpoint: Endpoint, response: Response)]
+  ) -> [(endpoint: Endpoint, report: EpochReport)] {
+    responses.compactMap { endpoint, response in
+      if case .report(let report) = response { (endpoint, report) } else { nil }
+    }
+  }
+
+  private static let offlineAdvice =
+    "if a node cannot verify credentials, stop it and run this command with --data DIR"
+
+  /// Why no endpoint has reported.
+  private static func failure(
+    _ responses: [(endpoint: Endpoint, response: Response)]
+  ) -> CommandFailure {
+    for case (let endpoint, .failure(let error, _)) in responses where !error.isSilence {
+      return CommandFailure(
+        "\(endpoint): \(error.message); nothing was changed"
+          + (error.isSuperseded ? "; \(offlineAdvice)" : ""),
+        status: CommandFailure.Status(error))
+    }
+    let asked = responses.map(\.endpoint.description).joined(separator: ", ")
+    return CommandFailure(
+      "no node responds at \(asked): pass --endpoints, or --data for a stopped node",
+      status: .unavailable)
+  }
+
+  /// Records why a member has not reported.
+  private static func note(
+    _ member: EpochReport.MemberAddress, of cluster: ClusterID, _ response: Response?,
+    in outcome: inout Outcome
+  ) {
+    let name = "node \(member.id.number) at \(member.client)"
+    let responder: ClusterID? =
+      switch response {
+      case .report(let report)?: report.cluster
+      case .failure(_, let found)?: found
+      case nil: nil
+      }
+    if let responder, responder != cluster {
+      outcome.skipped.append("\(name) is in \(responder.fullName), and was left as it is")
+    } else if case .failure(let error, _)? = response, !error.isSilence {
+      outcome.failed.append(
+        "\(name): \(error.message)" + (error.isSuperseded ? "; \(offlineAdvice)" : ""))
+    } else {
+      outcome.skipped.append("\(name) is unreachable; repeat this command once it runs")
+    }
+  }
+}
