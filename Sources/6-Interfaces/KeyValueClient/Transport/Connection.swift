@@ -17,6 +17,23 @@ package final class Connection: Sendable {
     _ endpoint: Endpoint, on group: any EventLoopGroup, timeout: TimeAmount,
     encryption: Encryption = Encryption(ClientEncryption())
   ) -> EventLoopFuture<Connection> {
+    connect(endpoint, on: group, timeout: timeout, encryption: encryption)
+      .flatMapErrorThrowing { error in
+        let cause = (error as? DialError)?.cause ?? error
+        if let why = cause.tlsRejection { throw ExchangeFailure.tlsRejected(why) }
+        throw ExchangeFailure.notSent("cannot connect to \(endpoint): \(cause.inFewWords)")
+      }
+  }
+
+  /// No TCP connection was established.
+  struct DialError: Error {
+    let cause: any Error
+  }
+
+  /// Fails with a `DialError`, or with the error of the TLS handshake.
+  static func connect(
+    _ endpoint: Endpoint, on group: any EventLoopGroup, timeout: TimeAmount, encryption: Encryption
+  ) -> EventLoopFuture<Connection> {
     let loop = group.next()
     return ClientBootstrap(group: loop)
       .connectTimeout(timeout)
@@ -30,12 +47,9 @@ package final class Connection: Sendable {
         }
       }
       .connect(host: endpoint.host, port: Int(endpoint.port))
+      .flatMapErrorThrowing { throw DialError(cause: $0) }
       .flatMap { Encryption.agreement(on: $0, within: timeout) }
       .map { Connection($0, endpoint: endpoint) }
-      .flatMapErrorThrowing { error in
-        if let why = error.tlsRejection { throw ExchangeFailure.tlsRejected(why) }
-        throw ExchangeFailure.notSent("cannot connect to \(endpoint): \(error.inFewWords)")
-      }
   }
 
   package var isOpen: Bool { channel.isActive }

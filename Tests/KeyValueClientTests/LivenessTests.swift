@@ -1,0 +1,68 @@
+import Glibc
+import NIOCore
+import TestTraits
+import Testing
+
+@testable import KeyValueClient
+
+@Suite("Probing whether a node is running", .serialized, .realTime)
+struct LivenessTests {
+  private func probe(_ endpoint: Endpoint, peer: Endpoint? = nil) async -> Liveness {
+    let configuration = ClientConfiguration(endpoints: [endpoint], deadline: .milliseconds(500))
+    return await KeyValueClient(configuration).probe(endpoint, peer: peer)
+  }
+
+  private func kind(_ liveness: Liveness) -> String {
+    switch liveness {
+    case .node: "node"
+    case .alive: "alive"
+    case .absent: "absent"
+    case .unknown: "unknown"
+    }
+  }
+
+  @Test(
+    "whatever follows an accepted connection means alive",
+    arguments: [
+      ScriptedServer.Act.error(401, "unauthenticated", outcome: "not_applied"), .ok("{}"),
+      .reply(502, "", headers: []), .raw("SSH-2.0-OpenSSH\r\n"), .rawThenReset(""), .hang,
+    ], [false, true])
+  func alive(act: ScriptedServer.Act, usesTLS: Bool) async throws {
+    let server = try await ScriptedServer.start { _, _ in act }
+    var endpoint = server.endpoint
+    endpoint.isSecure = usesTLS
+    let liveness = await probe(endpoint)
+    #expect(kind(liveness) == "alive", "\(liveness)")
+    try await server.stop()
+  }
+
+  @Test("a refused connection means absent, unless the peer port accepts one")
+  func refused() async throws {
+    let peer = try await ScriptedServer.start { _, _ in .hang }
+    let client = try await ScriptedServer.start { _, _ in .hang }
+    try await client.stop()
+    #expect(kind(await probe(client.endpoint, peer: peer.endpoint)) == "alive")
+    try await peer.stop()
+    let liveness = await probe(client.endpoint, peer: peer.endpoint)
+    #expect("\(liveness)" == "does not respond (Connection refused)")
+  }
+
+  @Test("a failure on this machine is not absence")
+  func localFailure() async throws {
+    for code in [EMFILE, ENFILE, ENOBUFS, ENOMEM, EADDRNOTAVAIL, EPERM, EACCES] {
+      #expect(kind(Liveness(dialError: IOError(errnoCode: code, reason: ""))) == "unknown")
+    }
+    for code in [ETIMEDOUT, EHOSTUNREACH, ENETUNREACH] {
+      #expect(kind(Liveness(dialError: IOError(errnoCode: code, reason: ""))) == "absent")
+    }
+    #expect(kind(Liveness(dialError: ChannelError.connectTimeout(.seconds(1)))) == "absent")
+
+    let server = try await ScriptedServer.start { _, _ in .hang }
+    var endpoint = server.endpoint
+    endpoint.isSecure = true
+    var configuration = ClientConfiguration(endpoints: [endpoint])
+    configuration.encryption.authority = "not a certificate"
+    #expect(kind(await KeyValueClient(configuration).probe(endpoint)) == "unknown")
+    try await server.stop()
+  }
+}
