@@ -114,6 +114,47 @@ final class BackupTests {
     #expect(try files.list("").count { $0.hasSuffix(".snapshot") } == 4)
   }
 
+  @Test("a file that cannot be opened is not taken for a missing one")
+  func unreadable() throws {
+    try live(1...100)
+    try idle(after: 100, until: 200)
+    for kind in [".heartbeat", ".snapshot", ".log"] {
+      let names = try files.list("").compactMap(BackupFile.init(name:))
+      let name = try #require(names.filter { $0.name.hasSuffix(kind) }.max { $0.made < $1.made })
+        .name
+      try files.rename(name, to: "aside")
+      // A loop of links cannot be opened by root either.
+      try #require(symlink(name, "\(files.root)/\(name)") == 0)
+      let fault = #expect(throws: Fault.self) { try self.state(nil) }
+      #expect(fault == .unreadable(.io(path: name, operation: "open", code: ELOOP)))
+      try files.rename("aside", to: name)
+    }
+  }
+
+  @Test("an earlier epoch does not stand in for a later one whose snapshot is damaged")
+  func damagedEpoch() throws {
+    try live(1...40)
+    let later = ClusterID(Self.cluster.number, epoch: 2)
+    let file = try BackupWriter(files, of: NodeID(1), in: later).write(
+      seconds[60].store.view(), descriptor(60, in: later), now: 60, rest: { _ in },
+      decodes: { _ in true })
+    try damage(file.name)
+    #expect(throws: Fault.damaged(file: file.name)) { try self.state(nil) }
+    #expect(try isRight(30))
+  }
+
+  @Test("epochs continue one another, but other clusters and independent recoveries do not")
+  func histories() {
+    let second = ClusterID(0xab, epoch: 2)
+    func histories(_ others: ClusterID...) -> [String] {
+      BackupSelector.histories(of: [Self.cluster] + others).map(\.description)
+    }
+    #expect(histories(second, Self.cluster) == ["ab"])
+    #expect(histories(second, ClusterID(0xcd, epoch: 1)) == ["ab", "cd"])
+    #expect(histories(second, second.with(epochID: 1)) == ["ab.1", "ab.2", "ab.4398046511106"])
+    for text in ["", "ab.", "ab.x", "ab.1.2", "xy"] { #expect(BackupSelector(text) == nil) }
+  }
+
   @Test("a gap is named and never passed over, and another node's files fill it")
   func gap() throws {
     try live(1...40)

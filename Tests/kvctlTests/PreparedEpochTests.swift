@@ -71,6 +71,6 @@ struct PreparedEpochTests {
         Self.place(1, nil, Self.decision([1, 2])), Self.place(2, Self.old),
       ])
     }
-    #expect(failure?.message.contains("wipe the others") == true)
+    #expect(failure?.message.contains("move the others aside") == true)
   }
 }

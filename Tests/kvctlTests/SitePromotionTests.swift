@@ -17,12 +17,32 @@ struct SitePromotionTests {
   }
 
   /// On node 4, with voters 1 to 5.
-  private func examine(_ survivors: [UInt64], _ responses: [NodeAnswer]) throws -> [NodeID] {
+  private func examine(
+    _ survivors: [UInt64], _ responses: [NodeAnswer], others: [Liveness] = []
+  ) throws -> [NodeID] {
     let plan = try RecoveryPlan([Survivors.copy(4, [1, 1], voters: [1, 2, 3, 4, 5])])
+    let member = MemberPlace(id: NodeID(1), peerAddress: "a:2", clientAddress: "a:1")
+    let probes = (responses.map(Liveness.node) + others).map {
+      MemberSurvey.Probe(member: member, liveness: $0)
+    }
     return try SitePromotion.examine(
-      survivors.map { NodeID($0) }, Dictionary(uniqueKeysWithValues: responses.map { ($0.id, $0) }),
-      from: NodeID(4), plan
+      survivors.map { NodeID($0) }, MemberSurvey(probes: probes), from: NodeID(4), plan
     ).map(\.id)
+  }
+
+  @Test("only an absent member counts as lost")
+  func inconclusive() throws {
+    #expect(try examine([4], [], others: [.absent("refused")]).isEmpty)
+    for liveness in [Liveness.alive("HTTP 401"), .unknown("Too many open files")] {
+      let error = #expect(throws: CommandFailure.self) { try examine([4], [], others: [liveness]) }
+      #expect(error?.message.contains("node 1 at a:1 \(liveness)") == true)
+    }
+  }
+
+  @Test("a node of another cluster does not hide a member with the same ID")
+  func sameID() {
+    let responses = [response(1, hasLeader: true), response(1, of: ClusterID(77, epoch: 1))]
+    #expect(throws: CommandFailure.self) { try examine([4], responses) }
   }
 
   @Test("running survivors without a leader may be promoted")

@@ -27,6 +27,26 @@ struct FoundingTests {
     #expect(try start().action(after: responses) == .found(proposals[0]))
   }
 
+  @Test("a lone founder founds nothing beside a replica that may be a member, or its own backups")
+  func evidenceOfCluster() throws {
+    let place = MemberPlace(id: NodeID(1), peerAddress: "p:1", clientAddress: "c:1")
+    let voter = Member(
+      id: place.id, incarnation: DiskIncarnation(7), peerAddress: "p:1", clientAddress: "c:1")
+    let proposal = FoundingProposal(
+      cluster: ClusterID(1, epoch: 1), membership: Membership(voters: [voter]), time: .zero,
+      level: .newest, command: [1])
+    let disk = SimulatedDisk()
+    var founder = try Founder(
+      place.id, among: [place], restores: false, on: disk, newDisk: voter.incarnation)
+    let rejection = SortedMap([(NodeID(2), Founder.Response.inconclusive)])
+    for next in [Founder.Action.propose(proposal.membership), .found(proposal)] {
+      #expect(founder.action(after: SortedMap()) == next)
+      #expect(founder.action(after: rejection) == .wait(for: [NodeID(2)]))
+      #expect(founder.action(after: SortedMap(), hasBackups: true) == .needsRestore)
+      try founder.commit(to: proposal, on: disk)
+    }
+  }
+
   @Test("crashes, wipes, partitions and stale responses never found a second cluster")
   func seeds() throws {
     var (revised, wiped) = (0, 0)

@@ -38,18 +38,34 @@ package struct BackupReader<Files: FileSystem> {
     /// Entries are missing after the first time; a snapshot goes on at the second.
     case gap(after: LogTime, until: LogTime?)
     case damaged(file: String)
+    /// The file cannot be opened. It may be intact, so nothing older takes its place.
+    case unreadable(FileFault)
   }
 
   private let files: Files
   private let all: [BackupFile]
   private let heartbeats: [BackupHeartbeat]
 
-  package init(_ files: Files) throws(FileFault) {
+  /// - Parameter selector: nil for all files.
+  package init(_ files: Files, only selector: BackupSelector? = nil) throws(FileFault) {
     self.files = files
+    func list() throws(FileFault) -> [BackupFile] {
+      BackupFile.all(try files.list("")).filter { selector?.matches($0.cluster) ?? true }
+    }
     // Before the listing: a node that runs replaces them, and would be ahead of the listed files.
-    heartbeats = BackupFile.all(try files.list("")).filter { $0.kind == .heartbeat }
+    heartbeats = try list().filter { $0.kind == .heartbeat }
       .compactMap { BackupHeartbeat($0, in: files) }
-    all = BackupFile.all(try files.list(""))
+    all = try list()
+  }
+
+  /// The separate histories that the files belong to. A state can be made of only one.
+  package var histories: [BackupSelector] { BackupSelector.histories(of: all.map(\.cluster)) }
+
+  /// When the first and the last file were begun.
+  package var period: ClosedRange<LogTime>? {
+    let times = all.map { LogTime(milliseconds: min($0.made, .max / 1000) * 1000) }
+    guard let first = times.min(), let last = times.max() else { return nil }
+    return first...last
   }
 
   /// The time of the newest heartbeat; nil in a directory that has none.
@@ -58,12 +74,8 @@ package struct BackupReader<Files: FileSystem> {
   /// The state at the end of a second; without one, the newest.
   /// - Parameter load: reads a snapshot; nil: it is damaged, and the one before takes its place.
   package func state(at time: LogTime?, load: (_ name: String) -> Store?) throws(Fault) -> State {
-    // Of one epoch there may be two independent recoveries.
-    let clusters = all.map(\.cluster).sorted { $0.epoch < $1.epoch }
-    for (one, next) in zip(clusters, clusters.dropFirst())
-    where one.number != next.number || one.epoch == next.epoch && one != next {
-      throw .severalClusters
-    }
+    guard histories.count <= 1 else { throw .severalClusters }
+    for file in all where file.kind != .log { try checkIsReadable(file) }
     let end = LogTime(milliseconds: time.map { $0.milliseconds / 1000 * 1000 + 999 } ?? .max)
     let snapshots = snapshots()
     guard let oldest = snapshots.first else { throw .empty }
@@ -74,6 +86,11 @@ package struct BackupReader<Files: FileSystem> {
       earlier.removeAll { $0.head.cluster == last.cluster }
     }
     guard let best = earlier.last else { throw .tooEarly(oldest: oldest.head.logTime) }
+    // An earlier epoch lacks the writes of a later one whose snapshots are all damaged.
+    for file in all where file.kind == .snapshot && file.cluster.epoch > best.head.cluster.epoch {
+      let hasIntact = snapshots.contains { $0.head.cluster == file.cluster }
+      if !hasIntact, file.made <= end.milliseconds / 1000 { throw .damaged(file: file.name) }
+    }
     for (name, head) in earlier.reversed() where head.cluster == best.head.cluster {
       guard var state = load(name).map({ State(store: $0, position: head.position, base: head) })
       else { continue }
@@ -97,6 +114,14 @@ package struct BackupReader<Files: FileSystem> {
     throw .damaged(file: best.name)
   }
 
+  private func checkIsReadable(_ file: BackupFile) throws(Fault) {
+    do throws(FileFault) { _ = try files.open(file.name) } catch {
+      // A running node may have pruned it since the listing.
+      if case .notFound = error { return }
+      throw .unreadable(error)
+    }
+  }
+
   /// Whether the epoch of this snapshot began only after `time`, from a state that the epoch before
   /// had left behind. Its first snapshot carries the log time of that old state, so by log time
   /// alone it would hide the rest of the earlier epoch.
@@ -118,11 +143,11 @@ package struct BackupReader<Files: FileSystem> {
 
   /// - Returns: whether an entry after `end` was reached.
   private func replay(_ state: inout State, until end: LogTime) throws(Fault) -> Bool {
-    var damaged: String?
+    var damaged: BackupFile?
     for file in all where file.kind == .log && file.cluster == state.base.cluster {
       guard file.entries.contains(state.position.index.next.number) else { continue }
       guard let (entries, head) = read(file) else {
-        damaged = file.name
+        damaged = file
         continue
       }
       damaged = nil
@@ -139,8 +164,9 @@ package struct BackupReader<Files: FileSystem> {
         return true
       }
     }
-    if let damaged { throw .damaged(file: damaged) }
-    return false
+    guard let damaged else { return false }
+    try checkIsReadable(damaged)
+    throw .damaged(file: damaged.name)
   }
 
   private func read(_ file: BackupFile) -> ([Entry], SnapshotDescriptor)? {

@@ -293,8 +293,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       if prunes { try writer.prune(keeping: keep, corrupt: corrupt) }
       state.withLock { $0.needsPruning = false }
       failure = try writer.foreignCluster().map {
-        "backup.to also has backups of cluster \($0), which a restore cannot distinguish "
-          + "from this cluster's: move them to a separate directory"
+        "backup.to also has backups of cluster \($0), so a restore may need --cluster or "
+          + "return that cluster's data: move them to a separate directory"
       }
     } catch {
       failure = Self.cause(error)

@@ -100,7 +100,7 @@ package struct LocalCluster: Sendable {
   {
     guard let named = file.data else { return directory }
     let place = try Paths.absolute(named)
-    guard place != directory, access(place, F_OK) == 0 else { return directory }
+    guard place != directory, try Paths.exists(place) else { return directory }
     guard let other = try? nodeFile(place) else { return place }
     return other.data == nil || other.data == named ? directory : place
   }
@@ -108,7 +108,7 @@ package struct LocalCluster: Sendable {
   /// The node.yaml in a data directory; nil if there is none.
   package static func nodeFile(_ directory: String) throws(CommandFailure) -> NodeFile? {
     let path = directory + "/" + NodeFile.name
-    guard access(path, F_OK) == 0 else { return nil }
+    guard try Paths.exists(path) else { return nil }
     guard let file = NodeFile(try configuration(at: path)) else {
       throw CommandFailure(
         "\(path) lacks node.id, listen.client or listen.peer; add the missing keys")

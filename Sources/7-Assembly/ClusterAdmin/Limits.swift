@@ -7,6 +7,8 @@ enum Limits {
   /// How long kvctl waits to learn which cluster holds the VIP, as long as a client waits to connect.
   /// After that it uses this machine's node, which forwards to the leader.
   static let vipCheck: Duration = .milliseconds(500)
+  /// A host that accepts no connection for this long is silent. It allows for two lost packets.
+  static let probeTimeout: Duration = .milliseconds(3500)
   /// Seconds for which the certificate that kvctl issues to itself is valid, and for which it is
   /// used for new connections. The difference allows for nodes whose clocks are ahead.
   static let certificateLifetime: Double = 3600

@@ -111,7 +111,7 @@ class SiteDrill:
             raise Failed(f"the epochs were to be equal: {names}")
         add = "kvctl member add 6 --peer 10.0.1.6:7380 --client 10.0.1.6:7379"
         rejected(s4, add, "epoch 2 (ID")
-        s6.must("rm /var/backups/quoin/*")
+        s6.must("mkdir /var/backups/discarded && mv /var/backups/quoin/* /var/backups/discarded")
         for _ in steps:
             pass
         self._wait_for(s4, "can lose 1 more")

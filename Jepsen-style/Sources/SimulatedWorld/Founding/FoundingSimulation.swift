@@ -6,7 +6,7 @@ internal import Replica
 internal import WriteAheadLog
 
 /// Runs the production `Founder` and log on simulated disks, under crashes, power loss, wiped
-/// volumes, partitions, and messages that are delayed for arbitrarily long.
+/// volumes, partitions, failed probes, and messages that are delayed for arbitrarily long.
 ///
 /// Raft is reduced to what founding relies on: a member admits a disk that its membership names,
 /// only members with a log vote, and a quorum gives every founder its log.
@@ -31,6 +31,8 @@ struct FoundingSimulation {
     var poll = 0
     var side = false
     var hasLog = false
+    /// As with a wrong secret or clock.
+    var rejectsProbes = false
   }
 
   private enum Message {
@@ -70,7 +72,7 @@ struct FoundingSimulation {
       if dice.chance(1, in: rarity) { injectFault() } else { try step(isCalm: false) }
     }
     for index in machines.indices {
-      machines[index].side = false
+      (machines[index].side, machines[index].rejectsProbes) = (false, false)
       machines[index].disk.revive()
     }
     for _ in 0..<100 {
@@ -93,10 +95,11 @@ struct FoundingSimulation {
 
   private mutating func injectFault() {
     let index = Int(dice.below(UInt64(machines.count)))
-    switch dice.below(5) {
+    switch dice.below(6) {
     case 0: machines[index].side.toggle()
     case 1: machines[index].disk.die(after: Int(dice.below(25)))
     case 2: crash(index)
+    case 3: machines[index].rejectsProbes.toggle()
     case _:
       crash(index)
       machines[index].disk.wipe()
@@ -162,6 +165,7 @@ struct FoundingSimulation {
     switch founder.action(after: responses) {
     case .wait, .join: beginPoll(index, founder)
     case .mismatch: throw Failure(seed: seed, finding: "equal configurations do not match")
+    case .needsRestore: throw Failure(seed: seed, finding: "a restore is needed without backups")
     case .propose(let membership):
       let proposal = FoundingProposal(
         cluster: ClusterID(dice.next(), epoch: 1), membership: membership, time: .zero,
@@ -218,6 +222,8 @@ struct FoundingSimulation {
     case .request(let from, let to, let poll) where machines[from].side == machines[to].side:
       switch machines[to].process {
       case .down: break
+      case _ where machines[to].rejectsProbes:
+        network.append(.response(.inconclusive, from: to, to: from, poll: poll))
       case .waiting(let founder, _):
         network.append(.response(.empty(founder.state), from: to, to: from, poll: poll))
       case .member(let cluster):

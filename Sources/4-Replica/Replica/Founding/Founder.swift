@@ -12,16 +12,20 @@ package struct Founder: Sendable {
   package enum Response: Hashable, Sendable {
     case empty(FoundingState)
     case member(of: ClusterID)
+    /// It is not known to be absent, and has not said whether it is a member.
+    case inconclusive
   }
 
   /// What follows from one poll.
   package enum Action: Hashable, Sendable {
-    /// These founders have not responded, or have not committed.
+    /// These founders have not responded or not committed, or these replicas may be members.
     case wait(for: [NodeID])
     /// The first founder's proposal names other addresses than this founder is configured with.
     case mismatch
     /// A cluster exists; only its leader can admit this disk.
     case join(ClusterID)
+    /// This founder has backups of an earlier cluster, which an empty one would seem to replace.
+    case needsRestore
     /// Commit to a new proposal with these voters.
     case propose(Membership)
     case commit(FoundingProposal)
@@ -49,15 +53,36 @@ package struct Founder: Sendable {
     }
   }
 
-  /// - Parameter responses: of other founders, and of any further replicas.
-  package func action(after responses: SortedMap<NodeID, Response>) -> Action {
+  /// - Parameters:
+  ///   - responses: of other founders, and of any further replicas; none for an absent one.
+  ///   - hasBackups: this founder's backup directory is not known to be free of backups.
+  package func action(
+    after responses: SortedMap<NodeID, Response>, hasBackups: Bool = false
+  ) -> Action {
     var states = SortedMap([(id, state)])
+    var inconclusive: [NodeID] = []
     for (node, response) in responses {
       switch response {
       case .member(let cluster): return proposal(of: cluster).map(Action.found) ?? .join(cluster)
       case .empty(let other): states[node] = other
+      case .inconclusive: inconclusive.append(node)
       }
     }
+    guard inconclusive.isEmpty else { return .wait(for: inconclusive) }
+    let action = action(among: states)
+    return hasBackups && startsEmptyCluster(action) ? .needsRestore : action
+  }
+
+  private func startsEmptyCluster(_ action: Action) -> Bool {
+    switch action {
+    case .propose: !restores
+    case .commit(let proposal), .found(let proposal): proposal.command != nil
+    case .wait, .mismatch, .join, .needsRestore: false
+    }
+  }
+
+  /// The action while no replica that responds is a member of a cluster.
+  private func action(among states: SortedMap<NodeID, FoundingState>) -> Action {
     if let update = id == founders[0].id ? revision(for: states) : adoption(from: states) {
       return update
     }

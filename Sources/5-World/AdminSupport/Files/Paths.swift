@@ -17,4 +17,14 @@ package enum Paths {
     defer { free(working) }
     return FilePath(String(cString: working)).pushing(given).lexicallyNormalized().string
   }
+
+  /// Whether something has this path. Throws if that cannot be determined, so that an unreadable
+  /// file is never taken for a missing one.
+  package static func exists(_ path: String) throws(CommandFailure) -> Bool {
+    guard access(path, F_OK) != 0 else { return true }
+    let cause = Errno(rawValue: errno)
+    if cause == .noSuchFileOrDirectory || cause == .notDirectory { return false }
+    let reason = cause == .permissionDenied ? "permission denied; run as root" : "\(cause)"
+    throw CommandFailure("cannot read \(path): \(reason)")
+  }
 }

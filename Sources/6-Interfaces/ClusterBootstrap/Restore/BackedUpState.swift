@@ -1,5 +1,5 @@
 package import AdminSupport
-internal import Backups
+package import Backups
 internal import Determinism
 internal import FoundationEssentials
 package import KeyValueStore
@@ -11,26 +11,41 @@ package struct BackedUpState: Sendable {
   package let store: Store
   package let descriptor: SnapshotDescriptor
 
-  /// - Parameter time: nil for the newest state.
-  package init(from path: String, at time: LogTime?, monitor: any ProgressMonitor) async throws {
+  /// - Parameters:
+  ///   - time: nil for the newest state.
+  ///   - cluster: whose backups to read from a directory that has several clusters'.
+  package init(
+    from path: String, at time: LogTime?, cluster: BackupSelector? = nil,
+    monitor: any ProgressMonitor
+  ) async throws {
     if FileKind.of(path) == .directory {
-      let state = try await BackupDirectory(path, at: time, monitor: monitor)
+      let state = try await BackupDirectory(path, at: time, cluster: cluster, monitor: monitor)
         .state(overwritesKeys: false)
       (store, descriptor) = (state.store, state.descriptor)
       return
     }
     let source = try SnapshotSource(path, monitor: monitor)
-    guard time == nil else {
+    guard time == nil, cluster == nil else {
+      let option = time == nil ? "--cluster" : "--at"
       throw CommandFailure(
         """
-        --at needs a backup directory, not a snapshot; omit --at, or specify the backup.to \
-        directory
+        \(option) needs a backup directory, not a snapshot; omit \(option), or specify the \
+        backup.to directory
         """,
         status: .usage)
     }
     do throws(LogFault) { (store, descriptor) = (try source.load(), source.descriptor) } catch {
       throw SnapshotSource.failure(error, path)
     }
+  }
+
+  /// What a restore tells an operator whose node has these `backup.to` and `backup.command`. The
+  /// settings were lost with the old machines, and nothing else would show that before the next loss.
+  package static func offSiteWarning(directory: String?, command: String?) -> String? {
+    guard directory == nil || command == nil else { return nil }
+    let keys = directory == nil ? "backup.to and backup.command" : "backup.command"
+    return "off-site copying of backups is not configured, and a restore does not bring back the "
+      + "old nodes' settings: set \(keys) in a node's configuration (see BACKUPS.md)"
   }
 
   /// The time in milliseconds, because a backup does not know which epochs came after it.

@@ -1,8 +1,10 @@
 package import AdminSupport
 package import Backups
 internal import Glibc
+internal import KeyValueStore
 package import PosixStorage
 package import RaftTypes
+internal import WriteAheadLog
 
 /// Point-in-time recovery: builds the state of one second from a backup directory.
 package struct BackupDirectory {
@@ -12,12 +14,19 @@ package struct BackupDirectory {
 
   private let directory: String
   private let at: LogTime?
+  private let cluster: BackupSelector?
   private let monitor: any ProgressMonitor
 
-  /// - Parameter at: nil for the newest state.
-  package init(_ directory: String, at: LogTime?, monitor: any ProgressMonitor) {
+  /// - Parameters:
+  ///   - at: nil for the newest state.
+  ///   - cluster: whose backups to read; nil for the only cluster that has data.
+  package init(
+    _ directory: String, at: LogTime?, cluster: BackupSelector? = nil,
+    monitor: any ProgressMonitor
+  ) {
     self.directory = directory
     self.at = at
+    self.cluster = cluster
     self.monitor = monitor
   }
 
@@ -30,7 +39,12 @@ package struct BackupDirectory {
     let epoch = state.hasLaterEpoch ? " of recovery epoch \(state.descriptor.cluster.epoch)" : ""
     let end = "the backups\(epoch) end at \(known.utc)"
     guard let at else {
-      guard let missing else { return state }
+      guard let missing else {
+        if state.hasLaterEpoch {
+          monitor.warn("\(end); a later epoch has no snapshot, so its writes are not included")
+        }
+        return state
+      }
       throw CommandFailure(
         "\(end): \(missing). Add them, or accept the loss with --at '\(known.utc)' (with "
           + "--prefix, an earlier time); nothing was changed")
@@ -46,28 +60,71 @@ package struct BackupDirectory {
   }
 
   private func read() async throws -> Reader.State {
-    guard FileKind.of(directory) == .directory else {
+    guard try Paths.exists(directory), FileKind.of(directory) == .directory else {
       throw CommandFailure(
         "\(directory) is not a directory; to restore a single snapshot, use kvctl snapshot restore",
         status: .usage)
     }
-    let reader = try await open()
-    do throws(Reader.Fault) {
-      return try reader.state(at: at) { name in
-        let store = try? SnapshotSource("\(directory)/\(name)", monitor: monitor).load()
-        if store == nil { monitor.warn("skipping corrupt file \(name)") }
-        return store
-      }
-    } catch {
+    let reader = try await open(try choose())
+    do throws(Reader.Fault) { return try reader.state(at: at, load: load) } catch {
       throw CommandFailure(sentence(error))
+    }
+  }
+
+  private var files: PosixFileSystem { PosixFileSystem(root: directory, access: .readOnly) }
+
+  private func load(_ name: String) -> Store? {
+    let store = try? SnapshotSource("\(directory)/\(name)", monitor: monitor).load()
+    if store == nil { monitor.warn("skipping corrupt file \(name)") }
+    return store
+  }
+
+  /// The cluster to restore. A cluster that started empty after a data loss, and wrote to the same
+  /// directory, must not keep the lost one from being restored.
+  private func choose() throws -> BackupSelector? {
+    let matching = try Reader(files, only: cluster).histories
+    guard matching.count > 1 else {
+      guard let cluster, matching.isEmpty else { return cluster }
+      throw CommandFailure(
+        "\(directory) has no backups of cluster \(cluster); the cluster ID is the second part of "
+          + "each file name", status: .usage)
+    }
+    let readers = try matching.map { (cluster: $0, reader: try Reader(files, only: $0)) }
+    let reasons = readers.map { reasonToSkip($0.reader) }
+    guard reasons.count(where: { $0 == nil }) == 1, let chosen = reasons.firstIndex(of: nil) else {
+      let list = readers.map { cluster, reader in
+        "\(cluster)"
+          + (reader.period.map { " (\($0.lowerBound.utc) to \($0.upperBound.utc))" } ?? "")
+      }
+      throw CommandFailure(
+        "\(directory) contains backups of several clusters: \(list.joined(separator: ", ")). "
+          + "Choose one with --cluster, or save its state with kvctl restore \(directory) "
+          + "--cluster ID --file FILE and restore that file")
+    }
+    for case (let other, let reason?) in zip(matching, reasons) {
+      monitor.warn(
+        "using the backups of cluster \(matching[chosen]), not those of cluster \(other), "
+          + "which \(reason)")
+    }
+    return matching[chosen]
+  }
+
+  /// Nil unless a cluster's backups prove that it has nothing to restore.
+  private func reasonToSkip(_ reader: Reader) -> String? {
+    do throws(Reader.Fault) {
+      let state = try reader.state(at: at, load: load)
+      let isUnused = state.store.revision == Store().revision && state.missingUntil == nil
+      return isUnused && !state.hasLaterEpoch ? "had never stored a key" : nil
+    } catch {
+      guard case .tooEarly(let oldest) = error else { return nil }
+      return "begin only at \(oldest.utc)"
     }
   }
 
   /// Lists the directory. A node that runs has not written its last seconds yet; if those are
   /// requested, waits for its next heartbeat.
-  private func open() async throws -> Reader {
-    let files = PosixFileSystem(root: directory, access: .readOnly)
-    var reader = try Reader(files)
+  private func open(_ cluster: BackupSelector?) async throws -> Reader {
+    var reader = try Reader(files, only: cluster)
     guard let at else { return reader }
     let deadline = min(time_t(clamping: at.second), time(nil)) + Backups.Limits.logSeconds + 3
     var isWaiting = false
@@ -78,7 +135,7 @@ package struct BackupDirectory {
       if !isWaiting { monitor.warn("waiting for the node to back up its log through \(at.utc)") }
       isWaiting = true
       try await Task.sleep(for: .milliseconds(500))
-      reader = try Reader(files)
+      reader = try Reader(files, only: cluster)
     }
     return reader
   }
@@ -89,7 +146,10 @@ package struct BackupDirectory {
       "\(directory) contains no readable snapshot; specify the directory configured as backup.to"
     case .severalClusters:
       "\(directory) contains backups of several clusters (the cluster ID is the second part "
-        + "of each file name); move each cluster's files to a separate directory"
+        + "of each file name); choose one with --cluster"
+    case .unreadable(let cause):
+      "cannot read a file in \(directory): \(cause); correct this, or move the file away to "
+        + "restore without it"
     case .tooEarly(let oldest): "the backups begin at \(oldest.utc): choose a later time"
     case .gap(let after, let until):
       "the backups have a gap from \(after.utc) \(until.map { "to \($0.utc)" } ?? "on"): "

@@ -55,13 +55,12 @@ package struct Admission {
         """
     }
     guard let own = found.cluster, own != cluster else { return nil }
-    return own.number == cluster.number
-      ? "node \(wanted.number) has data from \(own.epochText), but this cluster is in "
-        + "\(cluster.epochText); stop the node, empty its data directory and restart it"
-      : """
-      node \(wanted.number) has data from another cluster (\(own)); check the --client \
-      address, or stop that node, empty its data directory and restart it; nothing was \
-      changed
-      """
+    let conflict =
+      own.number == cluster.number
+      ? "\(own.epochText), but this cluster is in \(cluster.epochText)"
+      : "another cluster (\(own))"
+    return "node \(wanted.number) has data from \(conflict); check the --client address, and "
+      + "which of the two has the data that you need. To add the node, stop it, move its data "
+      + "directory aside and restart it; nothing was changed"
   }
 }

@@ -95,11 +95,11 @@ extension MachineSetup {
     let aside = "\(directory)/\(ClusterCreation.asidePrefix)n\(existing.id)-\(time(nil))"
     guard rename(existing.data, aside) == 0 else {
       throw CommandFailure(
-        "cannot move \(existing.data) aside (\(String(cString: strerror(errno)))); empty the "
-          + "directory manually, and repeat the command")
+        "cannot move \(existing.data) aside (\(String(cString: strerror(errno)))); move its "
+          + "contents elsewhere manually, and repeat the command")
     }
     _ = rename(RootPassword(in: directory).file, RootPassword(in: aside).file)
-    monitor.warn("the old data is in \(aside); delete it when you no longer need it")
+    monitor.warn("the old data is in \(aside); it may have writes that the joined cluster lacks")
   }
 
   private var timeout: Duration { .seconds(10) }

@@ -107,7 +107,7 @@ package struct MachineSetup {
 
   private func checkMachine() async throws(CommandFailure) {
     let configured = configuration.original.flatMap(NodeFile.init)
-    if let other = configured?.data, other != existing?.data, access(other + "/identity", F_OK) == 0
+    if let other = configured?.data, other != existing?.data, try Paths.exists(other + "/identity")
     {
       throw CommandFailure(
         "this machine already has a node, with its data in \(other): pass its parent directory as "
@@ -130,8 +130,8 @@ package struct MachineSetup {
     else { return }
     throw CommandFailure(
       "this machine is already node \(existing.id) at \(configured.client): to move it, see kvctl "
-        + "member address; to start over, stop the service and delete \(existing.data); nothing "
-        + "was changed")
+        + "member address; to start over, stop the service and move \(existing.data) away; "
+        + "nothing was changed")
   }
 
   func file(_ id: UInt64) -> NodeFile {

@@ -32,9 +32,16 @@ package struct LocalNode {
       throw CommandFailure("cannot read \(place): permission denied; run as root")
     }
     let installed = InstalledNode.find()
-    return places.compactMap { place in
-      let files = PosixFileSystem(root: place, access: .readOnly)
-      guard let identity = try? LogContents.identity(files) else { return nil }
+    var unreadable: CommandFailure?
+    let nodes = places.compactMap { place -> LocalNode? in
+      let identity: DiskIdentity
+      do throws(LogFault) {
+        identity = try LogContents.identity(PosixFileSystem(root: place, access: .readOnly))
+      } catch {
+        if case .file(.notFound) = error { return nil }
+        unreadable = CommandFailure("cannot read the node's data in \(place): \(error)")
+        return nil
+      }
       let id = identity.node.number
       let isInstalled = installed?.data == place
       let file = isInstalled ? installed : known.first { $0.file.id == id }?.file
@@ -43,6 +50,9 @@ package struct LocalNode {
         client: (replica?.client ?? file?.client).map { Endpoint($0) },
         isInstalled: isInstalled)
     }
+    // Callers take an empty result for a machine without data.
+    if nodes.isEmpty, let unreadable { throw unreadable }
+    return nodes
   }
 
   /// A client of this node that is root by the CA's key, if the node has TLS.

@@ -53,8 +53,8 @@ package struct PreparedEpoch {
         let epoch = decided.cluster.epoch
         throw CommandFailure(
           "some of these directories are already in recovery epoch \(epoch), and others were "
-            + "not prepared for it; specify only those that contain epoch-\(epoch).new; wipe the "
-            + "others (delete their contents), and add their nodes again with kvctl member add "
+            + "not prepared for it; specify only those that contain epoch-\(epoch).new; move the "
+            + "others aside, and add their nodes again with kvctl member add "
             + "once the cluster is running"
         )
       }

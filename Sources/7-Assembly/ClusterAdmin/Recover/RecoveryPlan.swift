@@ -155,8 +155,8 @@ extension RecoveryPlan {
       throw CommandFailure(
         """
         \(old.directory) is from an earlier recovery epoch (it holds data from before the \
-        cluster was last recovered or restored); omit it. Once the cluster is running, empty \
-        that directory and add its node again with kvctl member add
+        cluster was last recovered or restored); omit it. Once the cluster is running, move \
+        that directory aside and add its node again with kvctl member add
         """
       )
     }

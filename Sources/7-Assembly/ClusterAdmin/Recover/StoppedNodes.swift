@@ -1,6 +1,5 @@
 package import AdminSupport
 internal import ClusterBootstrap
-internal import Glibc
 internal import KeyValueClient
 package import PosixStorage
 internal import RaftTypes
@@ -10,7 +9,7 @@ internal import WriteAheadLog
 package enum StoppedNodes {
   /// Locks a directory, so that no node starts on it meanwhile.
   package static func lock(_ directory: String) throws(CommandFailure) -> DirectoryLock {
-    guard access(directory, F_OK) == 0 else {
+    guard try Paths.exists(directory) else {
       throw CommandFailure("\(directory) does not exist")
     }
     do throws(LockFault) {

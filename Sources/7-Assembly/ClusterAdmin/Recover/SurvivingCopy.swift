@@ -1,5 +1,6 @@
 package import AdminSupport
 internal import ClusterBootstrap
+internal import Glibc
 internal import NodeConfig
 internal import PosixStorage
 package import RaftTypes
@@ -49,8 +50,10 @@ extension SurvivingCopy {
   package init(reading directory: String) throws(CommandFailure) {
     self.directory = directory
     configuration = try LocalCluster.nodeFile(directory)
+    let files = PosixFileSystem(root: directory, access: .readOnly)
+    try Self.checkIsReadable(files)
     do throws(LogFault) {
-      contents = try LogContents(PosixFileSystem(root: directory, access: .readOnly))
+      contents = try LogContents(files)
     } catch {
       if case .file(.notFound) = error {
         throw CommandFailure(
@@ -59,5 +62,25 @@ extension SurvivingCopy {
       }
       throw CommandFailure("\(directory): \(error); omit this directory to continue without it")
     }
+  }
+
+  /// `LogContents` reports a file that it cannot open as damage, and a recovery would then drop the
+  /// entries in it. That is right only if the disk has failed.
+  private static func checkIsReadable(_ files: PosixFileSystem) throws(CommandFailure) {
+    func attempt(_ read: () throws -> Void) throws(CommandFailure) {
+      do { try read() } catch {
+        guard case .io(_, _, let code)? = error as? FileFault,
+          ![EIO, EBADMSG, EUCLEAN, EISDIR, ENOTDIR].contains(code)
+        else { return }
+        throw CommandFailure(
+          "cannot read \(files.root): \(error); the file may be intact, so correct this and "
+            + "repeat the command; nothing was changed")
+      }
+    }
+    var paths = ["identity", "ballot"]
+    for folder in ["wal", "snapshots"] {
+      try attempt { paths += try files.list(folder).map { "\(folder)/\($0)" } }
+    }
+    for path in paths { try attempt { _ = try files.open(path) } }
   }
 }

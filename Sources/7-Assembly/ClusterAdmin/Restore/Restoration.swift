@@ -4,7 +4,7 @@ package import KeyValueClient
 package import KeyValueStore
 internal import NodeConfig
 internal import PosixStorage
-package import RaftTypes
+internal import RaftTypes
 internal import WriteAheadLog
 
 /// Writes data directories whose state is a snapshot.
@@ -32,11 +32,7 @@ package struct Restoration {
   }
 
   /// A cluster of one node, from a backup directory or a snapshot file.
-  package init(
-    from path: String, at time: LogTime?, peer: Endpoint, client: Endpoint,
-    monitor: any ProgressMonitor
-  ) async throws {
-    let source = try await BackedUpState(from: path, at: time, monitor: monitor)
+  package init(_ source: BackedUpState, peer: Endpoint, client: Endpoint) throws(CommandFailure) {
     let id = try RestoreID.validOrNew(nil)
     let members = try MemberList("1=\(peer)/\(client)")
     let plan = try RestorePlan(source.descriptor, members, id, as: .later(epoch: source.nextEpoch))

@@ -22,36 +22,32 @@ package struct SitePromotion {
   package let plan: RecoveryPlan
   private let node: LocalNode
   private let survivors: [NodeID]
+  private let survey: MemberSurvey
   private let others: [Survivor]
-
-  private static let timeout = Duration.seconds(2)
 
   /// Examines the survivors, and throws unless this node is the one to promote. Changes nothing.
   package init(_ node: LocalNode, survivors: [NodeID]) async throws(CommandFailure) {
     (self.node, self.survivors) = (node, survivors)
     plan = try RecoveryPlan([SurvivingCopy(reading: node.data)])
     try Dialing.encrypt(asNodeWillIn: node.data)
-    let members = plan.membership.members.values
-    let responses = await withTaskGroup(of: NodeAnswer?.self) { group in
-      for member in members {
-        guard let endpoint = Endpoint(member.clientAddress) else { continue }
-        group.addTask { try? await Dialing.client(endpoint, within: Self.timeout).node() }
-      }
-      return await group.reduce(into: [NodeID: NodeAnswer]()) { found, response in
-        if let response { found[response.id] = response }
-      }
-    }
-    others = try Self.examine(survivors, responses, from: NodeID(node.id), plan)
+    survey = try await plan.survey()
+    others = try Self.examine(survivors, survey, from: NodeID(node.id), plan)
     try checkIsLatest(plan.kept)
+  }
+
+  /// Probes the members again, because the lost site may have returned while a prompt was waiting.
+  package func reexamine() async throws(CommandFailure) {
+    let latest = try await plan.survey()
+    _ = try Self.examine(survivors, latest, from: NodeID(node.id), plan)
   }
 
   /// The other survivors, if nothing speaks against a promotion.
   static func examine(
-    _ survivors: [NodeID], _ responses: [NodeID: NodeAnswer], from own: NodeID,
-    _ plan: RecoveryPlan
+    _ survivors: [NodeID], _ survey: MemberSurvey, from own: NodeID, _ plan: RecoveryPlan
   ) throws(CommandFailure) -> [Survivor] {
     let membership = plan.membership
-    for (id, response) in responses.sorted(by: { $0.key < $1.key }) {
+    for response in survey.nodes {
+      let id = response.id
       if let cluster = response.cluster, cluster != plan.cluster {
         guard cluster.number == plan.cluster.number, cluster.epoch > plan.cluster.epoch else {
           continue
@@ -73,6 +69,11 @@ package struct SitePromotion {
         throw failure("node \(id.number) is also running; list it as a survivor, or stop it")
       }
     }
+    guard survey.inconclusive.isEmpty else {
+      throw failure(
+        "\(survey.inconclusive.sentence); so the cluster may still have a leader. Stop every node "
+          + "of the lost site. If a survivor requires a login, pass --user")
+    }
     guard survivors.contains(own) else {
       throw failure(
         """
@@ -91,9 +92,8 @@ package struct SitePromotion {
         throw failure(
           "node \(id.number) is not a member of the cluster; remove it from the list of survivors")
       }
-      guard let response = responses[id], response.cluster == plan.cluster,
-        let last = response.lastEntry
-      else {
+      let response = survey.nodes.first { $0.id == id && $0.cluster == plan.cluster }
+      guard let last = response?.lastEntry else {
         throw failure(
           "node \(id.number) did not report its log position at \(member.clientAddress); "
             + "start it, or omit it and lose any writes that only that node has"
@@ -124,7 +124,7 @@ package struct SitePromotion {
       "latest log  node \(node.id), up to entry \(plan.kept.index.number)",
       "last write  \(time); anything that the lost site acknowledged later is lost",
       "lost nodes  " + lost.map { "\($0)" }.joined(separator: ", "),
-    ]
+    ] + survey.probes.filter { lost.contains($0.member.id) }.map { "            \($0)" }
   }
 
   /// Begins the new epoch.

@@ -1,4 +1,5 @@
 import AdminSupport
+import Backups
 import BinaryCodec
 import Certificates
 import ClientProtocol
@@ -20,13 +21,14 @@ import WriteAheadLog
 struct Bootstrap: Sendable {
   private let replicas: ReplicaSet
   private let files: PosixFileSystem
+  private let backups: BackupSettings?
   private let log: Logger
 
   private static let pause = Duration.milliseconds(250)
   private static let timeout = Duration.seconds(2)
 
-  init(_ replicas: ReplicaSet, _ files: PosixFileSystem, log: Logger) {
-    (self.replicas, self.files, self.log) = (replicas, files, log)
+  init(_ replicas: ReplicaSet, _ files: PosixFileSystem, backups: BackupSettings?, log: Logger) {
+    (self.replicas, self.files, self.backups, self.log) = (replicas, files, backups, log)
   }
 
   private var folder: CertificateFolder { CertificateFolder(in: files.root) }
@@ -34,7 +36,7 @@ struct Bootstrap: Sendable {
   /// Gives an empty volume its certificates. One with data keeps its CA, which may have been
   /// rotated, and starts whatever has become of the secret.
   func installCertificates() throws {
-    guard access(files.root + "/identity", F_OK) != 0 else { return checkSecret() }
+    guard try !Paths.exists(files.root + "/identity") else { return checkSecret() }
     let authority = try replicas.secret.authority()
     if replicas.isFounder { _ = try replicas.secret.rootPassword() }
     try folder.begin(
@@ -73,12 +75,17 @@ struct Bootstrap: Sendable {
     var reported: String?
     while true {
       var found = await poll(replicas.founders)
-      if found.failures.isEmpty { found.add(await poll(replicas.successors)) }
+      // Otherwise nothing is founded, whatever the successors respond.
+      if found.notes.isEmpty { found.add(await poll(replicas.successors)) }
+      let earlierBackups = earlierBackups()
       let reason: String
-      switch founder.action(after: found.responses) {
+      switch founder.action(after: found.responses, hasBackups: earlierBackups != nil) {
       case .propose(let membership): return .commit(founder, try proposal(for: membership))
       case .commit(let proposal): return .commit(founder, proposal)
       case .found(let proposal):
+        if !found.notes.isEmpty {
+          log.notice("assuming that these replicas have no data: \(found.list(found.notes.keys))")
+        }
         guard proposal.command == nil, let path = replicas.backup else {
           return .found(founder, proposal)
         }
@@ -93,9 +100,20 @@ struct Bootstrap: Sendable {
           cannot bootstrap the cluster: cluster.founders or the ports differ from those of \
           node 1; use the same settings on all replicas
           """
+      case .needsRestore:
+        reason =
+          """
+          not founding an empty cluster, because \(earlierBackups ?? ""). Start the replicas that \
+          still have data, or set cluster.restore. To start empty, set backup.to to a new directory
+          """
       case .wait(let nodes):
-        let causes = nodes.map { "node \($0.number) (\(found.failures[$0] ?? "not committed"))" }
-        reason = "waiting for all initial members: " + causes.joined(separator: ", ")
+        let areFounders = nodes.allSatisfy { $0.number <= replicas.founders.count }
+        let subject = areFounders ? "all initial members" : "replicas that may have data"
+        let isRejected = nodes.contains { found.responses[$0] == .inconclusive }
+        reason =
+          "waiting for \(subject): \(found.list(nodes))"
+          + (isRejected
+            ? "; check that all replicas have the same cluster.secret and correct clocks" : "")
       }
       if reason != reported { log.notice("\(reason)") }
       reported = reason
@@ -103,14 +121,34 @@ struct Bootstrap: Sendable {
     }
   }
 
+  /// Why the backup directory suggests that there has been a cluster; nil if it does not.
+  private func earlierBackups() -> String? {
+    guard let directory = backups?.directory else { return nil }
+    do throws(FileFault) {
+      let names = try PosixFileSystem(root: directory, access: .readOnly).list("")
+      return names.compactMap(BackupFile.init(name:)).max { $0.made < $1.made }
+        .map { "\(directory) has backups of cluster \($0.cluster)" }
+    } catch {
+      if case .notFound = error { return nil }
+      return "\(directory) may have backups, but cannot be read (\(error))"
+    }
+  }
+
   private func read(_ path: String) async throws -> BackedUpState {
     let state: BackedUpState
-    do { state = try await BackedUpState(from: path, at: nil, monitor: SilentMonitor()) } catch {
+    do {
+      state = try await BackedUpState(from: path, at: nil, monitor: LogMonitor(log: log))
+    } catch {
       throw StartFault.unusable("cluster.restore", reason: "\(error)")
     }
     if !state.store.asksWhoCalls {
       log.warning(
         "authentication is disabled because it was disabled in the backup; see kvctl auth enable")
+    }
+    if let warning = BackedUpState.offSiteWarning(
+      directory: backups?.directory, command: backups?.command)
+    {
+      log.warning("\(warning)")
     }
     return state
   }
@@ -128,11 +166,16 @@ struct Bootstrap: Sendable {
   /// zeroes the ID when a child task returns such a tuple from both branches of a do-catch.
   private struct Poll: Sendable {
     var responses = SortedMap<NodeID, Founder.Response>()
-    var failures = SortedMap<NodeID, String>()
+    /// What was found instead of a founder's state or a member.
+    var notes = SortedMap<NodeID, String>()
 
     mutating func add(_ other: Poll) {
       for (node, response) in other.responses { responses[node] = response }
-      for (node, failure) in other.failures { failures[node] = failure }
+      for (node, note) in other.notes { notes[node] = note }
+    }
+
+    func list(_ nodes: some Sequence<NodeID>) -> String {
+      nodes.map { notes[$0] ?? "node \($0.number) has not committed" }.joined(separator: "; ")
     }
   }
 
@@ -144,14 +187,42 @@ struct Bootstrap: Sendable {
   }
 
   private func poll(_ place: MemberPlace) async -> Poll {
+    let isFounder = place.id.number <= replicas.founders.count
+    let liveness = await probe(place, triesPeerPort: !isFounder)
     var poll = Poll()
-    do {
-      let response = try await response(of: place)
-      poll.responses[place.id] = response
-    } catch {
-      poll.failures[place.id] = Self.cause(of: error)
+    var note: String? = "\(liveness)"
+    switch liveness {
+    case .absent: break
+    case .alive, .unknown: poll.responses[place.id] = .inconclusive
+    case .node(let node) where isFounder && node.id != place.id:
+      note = "is node \(node.id.number): cluster.founders must be the same on all replicas"
+    case .node(let node):
+      if let cluster = node.cluster {
+        (poll.responses[place.id], note) = (.member(of: cluster), nil)
+      } else if isFounder, let encoded = node.founding {
+        do throws(DecodingFault) {
+          (poll.responses[place.id], note) = (.empty(try FoundingState(decoding: encoded)), nil)
+        } catch {
+          note = "reports an invalid state (\(error)): run the same version on all replicas"
+        }
+      } else if isFounder {
+        note = "is not an initial member (cluster.founders)"
+      }
     }
+    poll.notes[place.id] = note.map { "node \(place.id.number) at \(place.clientAddress) \($0)" }
     return poll
+  }
+
+  private func probe(_ place: MemberPlace, triesPeerPort: Bool) async -> Liveness {
+    do {
+      let client = try client(of: [place])
+      guard let endpoint = client.configuration.endpoints.first else {
+        return .unknown("its address is not host:port")
+      }
+      return await client.probe(endpoint, peer: triesPeerPort ? .init(place.peerAddress) : nil)
+    } catch {
+      return .unknown("\(error)")
+    }
   }
 
   /// A client's advice is for kvctl, and so is left out.
@@ -161,27 +232,6 @@ struct Bootstrap: Sendable {
       return "TLS failed; check that all replicas have the same cluster.secret and correct clocks"
     }
     return String(message.prefix { $0 != ";" })
-  }
-
-  private func response(of place: MemberPlace) async throws -> Founder.Response {
-    // A successor that does not exist must not delay founding by the retries of a whole timeout.
-    let isFounder = place.id.number <= replicas.founders.count
-    let client = try client(of: [place], within: isFounder ? Self.timeout : .milliseconds(500))
-    defer { client.close() }
-    let node = try await client.node()
-    guard node.id == place.id else {
-      throw CommandFailure(
-        """
-        that replica identifies as node \(node.id.number): cluster.founders must be the same on \
-        all replicas
-        """
-      )
-    }
-    if let cluster = node.cluster { return .member(of: cluster) }
-    guard let state = node.founding else {
-      throw CommandFailure("that replica is not an initial member (cluster.founders)")
-    }
-    return .empty(try FoundingState(decoding: state))
   }
 
   /// Adds this replica as a voter if a running cluster lacks it, and returns once it has its place.
@@ -194,9 +244,9 @@ struct Bootstrap: Sendable {
       guard let (disk, own) = identity() else { continue }
       // The operator may have corrected the secret. The node reloads its certificates by itself.
       if own == nil, (try? hasCAOfSecret()) == false { try? installCertificates() }
-      guard let cluster = try? client(of: others) else { continue }
-      defer { cluster.close() }
       do {
+        let cluster = try client(of: others)
+        defer { cluster.close() }
         let view = try await cluster.members()
         guard view.leader != nil, view.isCommitted else { continue }
         if let member = view[replicas.id] {
@@ -207,7 +257,9 @@ struct Bootstrap: Sendable {
         guard own ?? running == running else {
           throw CommandFailure(
             "this volume contains data of cluster \(own ?? running), but the initial members "
-              + "belong to cluster \(running); delete the volume"
+              + "belong to cluster \(running). If they lost their volumes and founded a new "
+              + "cluster, this volume may be the only copy of your data: keep it, and see "
+              + "\"Two clusters\" in CONTAINERS.md"
           )
         }
         log.notice("joining cluster \(running)")
@@ -223,11 +275,9 @@ struct Bootstrap: Sendable {
   }
 
   /// A client that is root by the CA's key, and so proves the secret.
-  private func client(
-    of places: [MemberPlace], within timeout: Duration = Self.timeout
-  ) throws -> KeyValueClient {
+  private func client(of places: [MemberPlace]) throws -> KeyValueClient {
     var settings = ClientConfiguration(
-      endpoints: places.compactMap { .init("https://" + $0.clientAddress) }, deadline: timeout)
+      endpoints: places.compactMap { .init("https://" + $0.clientAddress) }, deadline: Self.timeout)
     let root = try folder.authority()?.issue(to: .user("root"), at: Date(), life: 3600)
     settings.encryption = .init(
       authority: try SecretFile.read(folder.authorityFile, isSecret: false),

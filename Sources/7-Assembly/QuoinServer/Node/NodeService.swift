@@ -50,7 +50,9 @@ final class NodeService: Sendable {
     self.log = log
     self.ownsProcess = ownsProcess
     files = PosixFileSystem(root: configuration.data)
-    bootstrap = configuration.replicas.map { [files] in Bootstrap($0, files, log: log) }
+    bootstrap = configuration.replicas.map { [files] in
+      Bootstrap($0, files, backups: configuration.backups, log: log)
+    }
     loop = group.next()
   }
 
@@ -175,8 +177,8 @@ final class NodeService: Sendable {
       """
       the data directory \(configuration.data) was copied to this location. If the node kept \
       running after the copy was made, the copy lacks acknowledged writes, and they may be \
-      lost: stop this node, empty the directory and start it again to resynchronize it. If all \
-      nodes were stopped during the copy, no action is needed
+      lost: if the other nodes have a quorum, stop this node, move the directory aside and start \
+      it again to resynchronize it. If all nodes were stopped during the copy, no action is needed
       """
     )
   }

@@ -12,9 +12,9 @@ struct RecoverCommand: ParsableCommand {
       necessary.
 
       Recovery starts a new recovery epoch: a generation number that keeps out nodes with data \
-      from before the recovery. A lost node that returns with its old data is rejected: empty its \
-      data directory and add it again with kvctl member add. See docs/guides/RECOVERY.md for the \
-      full procedure.
+      from before the recovery. A lost node that returns with its old data is rejected. It may \
+      have writes that the recovery lacks, so move its data directory aside before you add it \
+      again with kvctl member add. See docs/guides/RECOVERY.md for the full procedure.
       """,
     subcommands: [Plan.self, Apply.self, RecoverAddress.self, RecoverDismiss.self])
 
@@ -62,13 +62,15 @@ struct RecoverCommand: ParsableCommand {
     }
   }
 
-  struct Apply: ParsableCommand {
+  struct Apply: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Rewrite the surviving nodes' data directories so that they form a quorum.",
       discussion: """
         Nothing is deleted: the previous contents of each directory are moved to its \
         before-epoch-N subdirectory. The command is safe to interrupt and rerun. Afterwards, start \
         the nodes as usual.
+
+        The command probes every member's address first, and fails if a member may be running.
 
         Examples:
           kvctl recover apply /var/lib/quoin/n1 copies/n2
@@ -85,8 +87,10 @@ struct RecoverCommand: ParsableCommand {
     var yes = false
     @Flag(help: "Proceed even if the directories form a quorum and need no recovery.")
     var despiteQuorum = false
+    @Flag(help: "Proceed even if something responds at a member's address.")
+    var ignoreRunning = false
 
-    func run() throws {
+    func run() async throws {
       let kept = try NodeList.parse(keepNode, option: "--keep-node")
       let locks = try subject.directories.map(StoppedNodes.lock)
       defer { withExtendedLifetime(locks) {} }
@@ -105,6 +109,9 @@ struct RecoverCommand: ParsableCommand {
         subject.warnIfSuperseded()
         try refuseNeedless(plan)
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
+        // After the prompt, because a member may start while that is waiting.
+        try await plan.requireStoppedMembers(
+          ignoresRunning: ignoreRunning, monitor: TerminalMonitor())
         try application.run()
         let voters = application.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
         try printer.line("created recovery epoch \(plan.nextCluster.epoch) with voters \(voters)")
@@ -113,8 +120,8 @@ struct RecoverCommand: ParsableCommand {
       }
       try printer.line(
         """
-        next       start these nodes; wipe the others (empty their data directories) and re-add \
-        them with kvctl member add
+        next       start these nodes; move the others' data directories aside, and re-add those \
+        nodes with kvctl member add
         """
       )
       try printer.flush()

@@ -33,6 +33,8 @@ struct RestoreCommand: AsyncParsableCommand {
       valueName: "time"),
     transform: PointInTime.option)
   var at: PointInTime?
+  @Option(help: BackupSelector.help, transform: BackupSelector.option)
+  var cluster: BackupSelector?
   @Option(help: "Save the state to this snapshot file, or - for standard output.")
   var file: String?
   @Option(help: "Restore the keys with this prefix in the running cluster.")
@@ -96,7 +98,7 @@ struct RestoreCommand: AsyncParsableCommand {
   }
 
   private func completeState() async throws -> BackupDirectory.State {
-    try await BackupDirectory(directory, at: at?.time, monitor: TerminalMonitor())
+    try await BackupDirectory(directory, at: at?.time, cluster: cluster, monitor: TerminalMonitor())
       .state(overwritesKeys: prefix != nil)
   }
 

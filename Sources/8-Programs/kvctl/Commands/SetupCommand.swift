@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import Backups
 internal import Certificates
 internal import ClientProtocol
 internal import ClusterAdmin
@@ -9,6 +10,7 @@ internal import KeyValueStore
 internal import NetworkTypes
 internal import NodeConfig
 internal import RaftTypes
+internal import WriteAheadLog
 
 /// From an installed package to a node that serves.
 struct SetupCommand: AsyncParsableCommand {
@@ -76,6 +78,10 @@ struct SetupCommand: AsyncParsableCommand {
     help: ArgumentHelp("With --restore: the time to restore. Default: latest.", valueName: "time"),
     transform: PointInTime.option)
   var at: PointInTime?
+  @Option(help: BackupSelector.help, transform: BackupSelector.option)
+  var cluster: BackupSelector?
+  @Flag(help: "With --restore: proceed even if something responds at an old member's address.")
+  var ignoreRunning = false
   @Option(
     help: ArgumentHelp("CA file from kvctl ca export. Default: create a CA.", valueName: "file"))
   var ca: String?
@@ -115,6 +121,10 @@ struct SetupCommand: AsyncParsableCommand {
         "--unit must be a name such as haproxy.service."
       ),
       (at == nil || restore != nil, "--at needs --restore."),
+      (
+        cluster == nil && !ignoreRunning || restore != nil,
+        "--cluster and --ignore-running need --restore."
+      ),
       (!plain || ca == nil, "--plain and --ca are mutually exclusive."),
     ]
     if let broken = rules.first(where: { !$0.0 }) { throw ValidationError(broken.1) }
@@ -188,12 +198,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
     let client = Endpoint(host: host, port: clientPort)
     let authority = try plain ? nil : ca.map(Self.authority) ?? .made()
-    var restoration: Restoration?
-    if let restore {
-      restoration = try await Restoration(
-        from: restore, at: at?.time, peer: Endpoint(host: host, port: peerPort), client: client,
-        monitor: TerminalMonitor())
-    }
+    let restoration = try await restoration(on: host)
     try await setup.createCluster(with: authority, from: restoration)
     let folder = CertificateFolder(in: "\(setup.directory)/n1")
     let entries =
@@ -209,6 +214,27 @@ struct SetupCommand: AsyncParsableCommand {
       lines.append("each token is valid once, for one hour; to create more, run kvctl member token")
     }
     try Printer.print(lines)
+    guard restoration != nil else { return }
+    let settings = try LocalCluster.configuration(at: config)
+    let warning = BackedUpState.offSiteWarning(
+      directory: settings[.backupTo], command: settings[.backupCommand])
+    if let warning { Terminal.complain(warning) }
+  }
+
+  /// The state that `--restore` names, unless the cluster that it comes from may be running.
+  private func restoration(on host: String) async throws -> Restoration? {
+    guard let restore else { return nil }
+    let source = try await BackedUpState(
+      from: restore, at: at?.time, cluster: cluster, monitor: TerminalMonitor())
+    let advice =
+      "restoring beside a running member would split the cluster: stop the old nodes, or pass "
+      + "--ignore-running if this is a drill or that is not a member"
+    try await MemberSurvey(probing: source.descriptor.membership).requireStopped(
+      in: { $0.number == source.descriptor.cluster.number }, advice: ignoreRunning ? nil : advice,
+      monitor: TerminalMonitor())
+    return try Restoration(
+      source, peer: Endpoint(host: host, port: peerPort),
+      client: Endpoint(host: host, port: clientPort))
   }
 
   private static func authority(in file: String) throws -> Authority {

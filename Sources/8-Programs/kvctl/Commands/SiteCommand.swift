@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClusterAdmin
 internal import Determinism
+internal import KeyValueClient
 internal import RaftTypes
 
 struct SiteCommand: AsyncParsableCommand {
@@ -53,7 +54,7 @@ struct SiteCommand: AsyncParsableCommand {
       discussion: """
         Run this as root on one surviving node, while all surviving nodes are running. The lost \
         site must be stopped and stay stopped. Quoin does not fence it, so restarting it would \
-        cause a split brain.
+        cause a split brain. The command fails if one of its nodes responds in any way.
 
         The command compares the survivors' Raft logs and shows the time of the last write that \
         is kept. It then makes this node the only voter, and prints the command with which the \
@@ -66,6 +67,12 @@ struct SiteCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("IDs of all survivors.", valueName: "id,…")) var survivors: String
     @OptionGroup var place: ClusterDirectory
     @Flag(help: "Do not ask for confirmation.") var yes = false
+    @Option(
+      help: ArgumentHelp(
+        "User to authenticate as, if the cluster has authentication but no TLS.",
+        discussion: "Default: $QUOIN_USER, then the token saved by kvctl login.",
+        valueName: "name[:password]"))
+    var user: String?
 
     func run() async throws {
       let named = try SiteCommand.nodes(survivors)
@@ -75,10 +82,16 @@ struct SiteCommand: AsyncParsableCommand {
           "no node data in \(place.ofMember); run this on a surviving machine, or specify "
             + "the data directory with --data", status: .usage)
       }
+      // With TLS, the node's CA makes this process root.
+      try Dialing.encrypt(asNodeWillIn: node.data)
+      if user != nil || !Dialing.isEncrypted {
+        ClientCredentials.ofProcess = try SignIn.credentials(user, node.client.map { [$0] } ?? [])
+      }
       let promotion = try await SitePromotion(node, survivors: named)
       try Printer.print(promotion.summary)
       if !yes {
         try Terminal.confirm(epoch: promotion.plan.nextCluster.epoch, "Is the lost site stopped?")
+        try await promotion.reexamine()
       }
       try await Printer.print(promotion.run())
     }

@@ -87,8 +87,8 @@ struct WalCommand: ParsableCommand {
         throw CommandFailure(
           "\(subject.directory): \(summary.troubles.count) problems found. Corrupt records "
             + "are repaired from the other nodes when the node runs. For any other problem, "
-            + "empty the directory and start the node; it is resynchronized if the others have a "
-            + "quorum")
+            + "if the others have a quorum, move the directory aside and start the node to "
+            + "resynchronize it. Without a quorum, keep it for kvctl recover plan")
       }
     }
   }

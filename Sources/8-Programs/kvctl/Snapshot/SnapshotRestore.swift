@@ -3,8 +3,10 @@ internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import KeyValueClient
 internal import KeyValueStore
+internal import RaftTypes
+internal import WriteAheadLog
 
-struct SnapshotRestore: ParsableCommand {
+struct SnapshotRestore: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "restore", abstract: "Create a cluster's data directories from a snapshot.",
     discussion: """
@@ -75,7 +77,7 @@ struct SnapshotRestore: ParsableCommand {
     }
   }
 
-  func run() throws {
+  func run() async throws {
     let source = try SnapshotSource(file, monitor: TerminalMonitor())
     let list = try MemberList(members)
     let id = try RestoreID.validOrNew(restoreId)
@@ -106,11 +108,24 @@ struct SnapshotRestore: ParsableCommand {
     try printer.line(
       "revision   new writes continue after revision \(restoration.state.revision.number)")
     try printer.flush()
+    // The first member's restore has checked this, and that member may be running by now.
+    if restoreId == nil {
+      if !newCluster { try await warnOfRunningMembers(of: source.descriptor) }
+      if let warning = BackedUpState.offSiteWarning(directory: nil, command: nil) {
+        Terminal.complain(warning)
+      }
+    }
     guard restoration.state.asksWhoCalls else { return }
     let parent = node == nil ? data : try Paths.absolute(data + "/..")
     Terminal.complain(
       "authentication is enabled as before, but TLS is not: once the cluster runs, enable it with "
         + "kvctl cluster secure --data \(parent)")
+  }
+
+  /// Only a warning, because this command starts no node and replaces no data.
+  private func warnOfRunningMembers(of snapshot: SnapshotDescriptor) async throws {
+    try await MemberSurvey(probing: snapshot.membership).requireStopped(
+      in: { $0.number == snapshot.cluster.number }, advice: nil, monitor: TerminalMonitor())
   }
 
   private func command(for other: UInt64, _ id: RestoreID, _ list: MemberList) -> String {

@@ -1,0 +1,46 @@
+package import RaftTypes
+
+/// Selects one cluster's files in a backup directory, by the second part of their names.
+package struct BackupSelector: Hashable, Sendable, CustomStringConvertible {
+  private let number: UInt64
+  /// Nil for all epochs.
+  private let epochWord: UInt64?
+
+  /// Parses `CLUSTER` or `CLUSTER.EPOCH`.
+  package init?(_ text: String) {
+    let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+    guard (1...2).contains(parts.count), let number = UInt64(parts[0], radix: 16) else {
+      return nil
+    }
+    self.number = number
+    epochWord = parts.count == 2 ? UInt64(parts[1]) : nil
+    guard parts.count == 1 || epochWord != nil else { return nil }
+  }
+
+  private init(_ cluster: ClusterID, allEpochs: Bool) {
+    (number, epochWord) = (cluster.number, allEpochs ? nil : cluster.epochWord)
+  }
+
+  /// One for each history among these clusters. The epochs of a cluster continue one another,
+  /// unless two independent recoveries arrived at the same epoch.
+  package static func histories(of clusters: [ClusterID]) -> [BackupSelector] {
+    var distinct: [ClusterID] = []
+    for cluster in clusters where !distinct.contains(cluster) { distinct.append(cluster) }
+    var selectors: [BackupSelector] = []
+    for cluster in distinct {
+      let epochs = distinct.filter { $0.number == cluster.number }.map(\.epoch).sorted()
+      let isForked = zip(epochs, epochs.dropFirst()).contains { $0 == $1 }
+      let selector = BackupSelector(cluster, allEpochs: !isForked)
+      if !selectors.contains(selector) { selectors.append(selector) }
+    }
+    return selectors
+  }
+
+  func matches(_ cluster: ClusterID) -> Bool {
+    cluster.number == number && epochWord ?? cluster.epochWord == cluster.epochWord
+  }
+
+  package var description: String {
+    String(number, radix: 16) + (epochWord.map { ".\($0)" } ?? "")
+  }
+}

@@ -1,0 +1,87 @@
+package import AdminSupport
+internal import Determinism
+internal import KeyValueClient
+package import RaftTypes
+
+/// Which members of a cluster are running, before a new recovery epoch replaces that cluster.
+package struct MemberSurvey: Sendable {
+  /// The probe of one member.
+  struct Probe: Sendable, CustomStringConvertible {
+    let member: MemberPlace
+    let liveness: Liveness
+
+    var description: String { "node \(member.id.number) at \(member.clientAddress) \(liveness)" }
+  }
+
+  /// Ascending by member ID.
+  let probes: [Probe]
+
+  /// The status of each node that has reported one.
+  var nodes: [NodeAnswer] {
+    probes.compactMap { if case .node(let node) = $0.liveness { node } else { nil } }
+  }
+
+  /// Those that prove neither who runs at an address nor that nobody does.
+  var inconclusive: [Probe] { running { _ in false } }
+
+  /// Those that found a node of a matching cluster, or are inconclusive.
+  func running(in matches: (ClusterID) -> Bool) -> [Probe] {
+    probes.filter { probe in
+      switch probe.liveness {
+      case .node(let node): node.cluster.map(matches) ?? false
+      case .alive, .unknown: true
+      case .absent: false
+      }
+    }
+  }
+
+  /// Throws unless all members are known to have stopped, and warns of what each probe has found.
+  /// - Parameters:
+  ///   - matches: whether a node of this cluster counts as a member.
+  ///   - advice: what to do about a running member; nil to proceed regardless.
+  package func requireStopped(
+    in matches: (ClusterID) -> Bool, advice: String?, monitor: any ProgressMonitor
+  ) throws(CommandFailure) {
+    let running = running(in: matches)
+    if let advice, !running.isEmpty {
+      throw CommandFailure("\(running.sentence); \(advice); nothing was changed")
+    }
+    for probe in probes { monitor.warn("\(probe)") }
+    guard !running.isEmpty else { return }
+    monitor.warn(
+      "the original cluster may still be running; stop it, or keep its clients away from the new "
+        + "one, because both would accept writes")
+  }
+}
+
+extension MemberSurvey {
+  /// Probes all members at once, with this process's certificates and credentials.
+  package init(probing members: [MemberPlace]) async {
+    let probes = await withTaskGroup(of: Probe.self) { group in
+      for member in Set(members) {
+        group.addTask { Probe(member: member, liveness: await Self.liveness(of: member)) }
+      }
+      return await group.reduce(into: [Probe]()) { $0.append($1) }
+    }
+    self.init(
+      probes: probes.sorted {
+        ($0.member.id, $0.member.clientAddress) < ($1.member.id, $1.member.clientAddress)
+      })
+  }
+
+  package init(probing membership: Membership) async {
+    await self.init(probing: membership.members.values.map(\.place))
+  }
+
+  private static func liveness(of member: MemberPlace) async -> Liveness {
+    guard let endpoint = Endpoint(member.clientAddress) else {
+      return .unknown("its address is not host:port")
+    }
+    let client = Dialing.client(endpoint, within: Limits.probeTimeout)
+    return await client.probe(client.configuration.endpoints[0], peer: Endpoint(member.peerAddress))
+  }
+}
+
+extension [MemberSurvey.Probe] {
+  var sentence: String { map(\.description).joined(separator: "; ") }
+}

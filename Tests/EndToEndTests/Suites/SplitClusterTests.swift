@@ -1,0 +1,150 @@
+import Glibc
+import KeyValueClient
+import Testing
+
+extension EndToEnd {
+  @Suite("Disaster recovery beside a cluster that still exists")
+  struct SplitClusterTests {
+    private func setup(_ cluster: Cluster, _ more: String...) async throws -> Cluster.Run {
+      try await cluster.kvctl(
+        [
+          "setup", "--plain", "--host", cluster.host, "--networks", "none", "--config",
+          cluster.folder.path + "/new.yaml", "--data", cluster.folder.path + "/new",
+        ] + more)
+    }
+
+    @Test("a member that demands a login is running; absent members are named")
+    func login() async throws {
+      try await Cluster.use { cluster in
+        let enabling = try RawConnection(cluster.endpoint(1))
+        let body = #"{"password":"secret"}"#
+        try enabling.send(
+          "POST /v1/auth/enable HTTP/1.1\r\nHost: localhost\r\n"
+            + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
+        try #require(try enabling.reply()?.status == 200)
+        cluster.logIn(Cluster.Login(user: "root", password: "secret"))
+        try await cluster.client.put("a", "1")
+        try await cluster.converges()
+        #expect(try await cluster.stop(3) == .exit(0))
+        let promote = ["site", "promote", "3", "--data", cluster.data, "--yes"]
+        for command in [promote, ["recover", "apply", cluster.directory(3), "--yes"]] {
+          let run = try await cluster.kvctl(command)
+          #expect(run.code == 1 && run.errors.contains("HTTP 401"), "\(run.output)\(run.errors)")
+        }
+        try await cluster.serves()
+        let known = try await cluster.kvctl(promote + ["--user", "root:secret"])
+        #expect(known.errors.contains("has a leader"), "\(known.errors)")
+
+        cluster.killAll()
+        try cluster.start(3)
+        let survivor = cluster.client(at: cluster.endpoint(3))
+        _ = try await eventually("node 3 responds") { try? await survivor.node() }
+        // Without --yes it stops after the summary.
+        let plan = try await cluster.kvctl(promote.dropLast() + ["--user", "root:secret"])
+        let line = "node 2 at \(cluster.endpoint(2)) does not respond (Connection refused)"
+        #expect(plan.output.contains(line), "\(plan.output)\(plan.errors)")
+      }
+    }
+
+    @Test("a recovery does not drop the entries of a log file that it cannot open")
+    func unreadableLog() async throws {
+      try await Cluster.use { cluster in
+        try await cluster.client.put("a", "1")
+        cluster.killAll()
+        let wal = cluster.directory(3) + "/wal/"
+        for name in Folder.names(in: wal) {
+          // A loop of links cannot be opened by root either.
+          try #require(unlink(wal + name) == 0 && symlink(name, wal + name) == 0)
+        }
+        let run = try await cluster.kvctl(["recover", "plan"] + [2, 3].map(cluster.directory))
+        #expect(run.code == 1 && run.errors.contains("cannot read"), "\(run.output)\(run.errors)")
+      }
+    }
+
+    @Test("a restore names running members, and warns that nothing is copied off-site")
+    func restore() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let file = cluster.folder.path + "/backup"
+        try #require(try await cluster.ctl("snapshot", "save", file).code == 0)
+        let running = "node 1 at \(cluster.endpoint(1)) responds"
+        let restored = try await cluster.kvctl([
+          "snapshot", "restore", file, "--data", cluster.folder.path + "/again", "--members",
+          "1=\(cluster.peer(2))/\(cluster.endpoint(2))",
+        ])
+        #expect(restored.code == 0 && restored.errors.contains(running), "\(restored.errors)")
+        #expect(restored.errors.contains("off-site"))
+
+        // Under systemd, setup would install a service on this machine.
+        guard access("/run/systemd/system", F_OK) != 0 else { return }
+        let rejected = try await setup(cluster, "--restore", file)
+        #expect(rejected.code == 1 && rejected.errors.contains(running), "\(rejected.errors)")
+        cluster.killAll()
+        let done = try await setup(cluster, "--restore", file)
+        #expect(done.code == 0 && done.errors.contains("off-site"), "\(done.errors)")
+        #expect(done.errors.contains("does not respond"))
+      }
+    }
+
+    @Test("a new cluster that writes to the same directory does not spoil the old one's backups")
+    func sharedBackups() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let backups = cluster.folder.path + "/backups"
+        func runNewCluster(keys: Int) async throws -> String {
+          Folder.remove(cluster.data)
+          try await cluster.create()
+          try cluster.start(1, ["--backup-to", backups, "--backup-keep", "1"])
+          let id = String(try await cluster.serves().cluster.number, radix: 16)
+          for key in 0..<keys { try await cluster.client.put("k\(key)", "v") }
+          #expect(try await cluster.stop(1) == .exit(0))
+          return id
+        }
+        let old = try await runNewCluster(keys: 2)
+        let empty = try await runNewCluster(keys: 0)
+        let only = try await cluster.kvctl(["restore", backups])
+        #expect(only.output.hasPrefix("2 keys") && only.errors.contains(empty), "\(only.errors)")
+
+        let used = try await runNewCluster(keys: 1)
+        let either = try await cluster.kvctl(["restore", backups])
+        #expect(either.code == 1 && [old, used].allSatisfy { either.errors.contains($0) })
+        for (id, summary) in [(old, "2 keys"), (used, "1 key")] {
+          let chosen = try await cluster.kvctl(["restore", backups, "--cluster", id])
+          #expect(chosen.output.hasPrefix(summary), "\(chosen.errors)")
+        }
+      }
+    }
+
+    /// Starts a replica that is the only founder.
+    private func startFounder(in cluster: Cluster, _ more: [String]) async throws -> Cluster.Started
+    {
+      let (folder, host) = (cluster.folder.path, cluster.host)
+      if !Folder.names(in: folder).contains("secret") {
+        try #require(try await cluster.kvctl(["cluster", "secret", "\(folder)/secret"]).code == 0)
+      }
+      return try cluster.begin(
+        try #require(Programs.found).kvnode,
+        [
+          "--node-name", host, "--node-data", "\(folder)/1", "--listen-client", "\(host):7379",
+          "--listen-peer", "\(host):7380", "--cluster-founders", host, "--cluster-secret",
+          "\(folder)/secret",
+        ] + more)
+    }
+
+    @Test("a founder with backups of a lost cluster waits for a restore")
+    func founderWithBackups() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let backups = cluster.folder.path + "/backups"
+        func run(_ more: String..., until isDone: (String) -> Bool) async throws {
+          Folder.remove(cluster.folder.path + "/1")
+          let node = try await startFounder(in: cluster, ["--backup-to", backups] + more)
+          defer { node.process.end() }
+          _ = try await eventually("the founder has decided") {
+            isDone(Folder.text(node.files + ".err")) ? true : nil
+          }
+        }
+        try await run { _ in Folder.names(in: backups).contains { $0.hasSuffix(".snapshot") } }
+        try await run { $0.contains("not founding an empty cluster") }
+        try await run("--cluster-restore", backups) { $0.contains("off-site") }
+      }
+    }
+  }
+}
