@@ -64,7 +64,21 @@ require_packages() {
   install "${missing[@]}"
 }
 
-# The same for what a build needs.
+# require_conda_tools PREFIX 'TOOL ...' PACKAGE...: puts the tools on PATH. If one is missing,
+# installs the packages from conda-forge into PREFIX.
+require_conda_tools() {
+  local prefix=$1 commands
+  read -ra commands <<<"$2"
+  shift 2
+  PATH=$PATH:$prefix/bin
+  if hash "${commands[@]}" 2>/dev/null; then return; fi
+  command -v micromamba >/dev/null ||
+    die "put ${commands[*]} on PATH, or micromamba, which installs them from conda-forge"
+  say "Installing ${commands[*]} into $prefix"
+  micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge "$@"
+}
+
+# Installs the packages that a build needs.
 install_missing() {
   if ! command -v dpkg-query >/dev/null; then
     say "not a Debian system: git and the headers of lz4 and jemalloc must be there already"

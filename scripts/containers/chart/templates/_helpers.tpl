@@ -28,6 +28,40 @@ app.kubernetes.io/component: replica
 {{- end -}}
 {{- end }}
 
+{{/* Helm reads on, off and no as booleans (YAML 1.1). Turns them back into kvnode's words. */}}
+{{- define "quoin.restoreWords" -}}
+{{- $onOff := dict "true" "on" "false" "off" -}}
+{{- $words := dict "reads.lease" $onOff "tls.clients" $onOff "tls.members" $onOff "tls.ask" (dict "false" "no") -}}
+{{- range $name, $section := . -}}
+{{- if kindIs "bool" $section -}}
+{{- fail (printf "config.%s cannot be on or off; see CONFIGURATION.md for its values" $name) -}}
+{{- else if kindIs "map" $section -}}
+{{- range $key, $value := $section -}}
+{{- if kindIs "bool" $value -}}
+{{- $path := printf "%s.%s" $name $key -}}
+{{- $word := dig $path (toString $value) "" $words -}}
+{{- if not $word -}}
+{{- fail (printf "config.%s cannot be %s; see CONFIGURATION.md for its values" $path (ternary "on" "off" $value)) -}}
+{{- end -}}
+{{- $_ := set $section $key $word -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* Rejects the tls settings with which no pod would ever become ready. */}}
+{{- define "quoin.checkTLS" -}}
+{{- if eq (toString .ask) "required" -}}
+{{- fail "config.tls.ask cannot be required, because the kubelet's probes have no client certificate; use optional: clients must authenticate either way" -}}
+{{- end -}}
+{{- range $key := list "clients" "members" -}}
+{{- if ne (get $ $key | default "on" | toString) "on" -}}
+{{- fail (printf "config.tls.%s must be on, because replicas authenticate each other with TLS; remove it" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
 {{/* node.yaml. It must not depend on replicas, or scaling would restart every pod. */}}
 {{- define "quoin.config" -}}
 {{- $config := deepCopy (.Values.config | default dict) -}}
@@ -36,6 +70,8 @@ app.kubernetes.io/component: replica
 {{- fail (printf "config.%s cannot be set, because the chart determines it; remove it" .) -}}
 {{- end -}}
 {{- end -}}
+{{- include "quoin.restoreWords" $config -}}
+{{- include "quoin.checkTLS" ($config.tls | default dict) -}}
 {{- $cluster := dict "founders" (include "quoin.founders" . | splitList ",") "secret" "/etc/quoin-secret" -}}
 {{- with .Values.restore }}{{ $_ := set $cluster "restore" . }}{{ end -}}
 {{- $name := include "quoin.name" . -}}
