@@ -23,6 +23,7 @@ final class FakeMachine: Machine {
   // What the test makes go wrong.
   var standing: GuardStanding
   var unprepared: MachineFault?
+  var restoreFault: MachineFault?
   var carrier = true
   var failing: Set<Deed> = []
   /// The next call that opens the gate takes so long.
@@ -96,6 +97,10 @@ final class FakeMachine: Machine {
   func shut(_ place: GuardHello.Place) throws(MachineFault) {
     try attempt(.shut)
     openUntil = nil
+  }
+
+  func restoreRules(of place: GuardHello.Place) throws(MachineFault) {
+    if let restoreFault { throw restoreFault }
   }
 
   func announce(_ place: GuardHello.Place) { deeds.append(.announced) }

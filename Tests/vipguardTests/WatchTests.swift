@@ -96,6 +96,17 @@ struct WatchTests {
     #expect(try bench.keeper.notice(event).isEmpty)
   }
 
+  @Test("a host that cannot restore its nftables rules releases the address and reports why")
+  func rulesNotRestored() throws {
+    let (standby, holder) = (try Bench(), try Bench())
+    try holder.hold(1, for: .seconds(10))
+    for bench in [standby, holder] { bench.machine.restoreFault = MachineFault("no memory") }
+    #expect(try standby.pass(Limits.rulesCheck) == [.unusable("no memory")])
+    let replies = try holder.pass(Limits.rulesCheck)
+    #expect(replies.suffix(2) == [.lost(Term(1), .deleted), .unusable("no memory")])
+    #expect(!holder.machine.isServing)
+  }
+
   @Test("a stranger is found within half a second, by asking")
   func asks() throws {
     let bench = try Bench()

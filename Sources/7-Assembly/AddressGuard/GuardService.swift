@@ -41,7 +41,7 @@ package enum GuardService {
       for address in addresses.isEmpty ? try Leftovers.addresses() : addresses {
         // Without its gate an address is open: it goes first.
         let hadAddress = try AddressLease.removeLeftovers(of: address)
-        try? ForwardingTable(for: address).install(nil, by: GateSocket())
+        _ = try? ForwardingTable(for: address).install(nil, by: GateSocket())
         let hadGate = try removeGate(of: address)
         if hadAddress || hadGate { say("removed the stale address and rules of \(address)") }
       }

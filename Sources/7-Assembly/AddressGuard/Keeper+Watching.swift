@@ -6,6 +6,23 @@ import NetworkTypes
 extension Keeper {
   /// Does what is due.
   func pass() throws(CannotLetGo) -> [GuardReply] {
+    let replies = try advancePhase()
+    return replies + (try checkRules())
+  }
+
+  /// A host that cannot restore its rules reports that, so that it does not count as a standby.
+  private func checkRules() throws(CannotLetGo) -> [GuardReply] {
+    guard let client, kernel.now() >= client.nextRulesCheck else { return [] }
+    self.client?.nextRulesCheck = kernel.now() + Limits.rulesCheck
+    do throws(MachineFault) {
+      for place in client.hello.places { try kernel.restoreRules(of: place) }
+    } catch {
+      return try lose(.deleted) + [.unusable(error.description)]
+    }
+    return []
+  }
+
+  private func advancePhase() throws(CannotLetGo) -> [GuardReply] {
     guard let client else { return [] }
     let now = kernel.now()
     switch client.phase {

@@ -22,6 +22,7 @@ final class Keeper<Kernel: Machine> {
     let hello: GuardHello
     /// In the hello's order.
     let standings: [GuardStanding]
+    var nextRulesCheck: Instant
     var phase = Phase.free
     /// The last question to the segment.
     var question: Question?
@@ -89,6 +90,10 @@ final class Keeper<Kernel: Machine> {
   /// When `pass` wants to be called.
   var nextDeadline: Instant {
     guard let client else { return .distantFuture }
+    return min(client.nextRulesCheck, phaseDeadline(of: client))
+  }
+
+  private func phaseDeadline(of client: Client) -> Instant {
     switch client.phase {
     case .free: return client.detection?.next ?? .distantFuture
     case .asking(_, let until):
@@ -164,7 +169,8 @@ final class Keeper<Kernel: Machine> {
     }
     newest = memory[hello.places[0].address]
     if newest?.cluster != hello.cluster { newest = nil }
-    client = Client(hello: hello, standings: standings)
+    client = Client(
+      hello: hello, standings: standings, nextRulesCheck: kernel.now() + Limits.rulesCheck)
     let isWhole = hello.places.allSatisfy { kernel.hasCarrier($0) }
     return [.ready(standings)] + (isWhole ? [] : [.carrier(false)])
   }

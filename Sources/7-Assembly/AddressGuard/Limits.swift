@@ -43,6 +43,12 @@ enum Limits {
   static let detectionProbes = 3
   static let detectionInterval = TimeSpan.seconds(1)
   static let detectionSilence = TimeSpan.seconds(2)
+  /// How often the nftables rules of an address are checked. A check costs up to four netlink
+  /// requests, and this bounds how long a holder can lack its load balancer rules.
+  static let rulesCheck = TimeSpan.seconds(1)
+  /// Retries of an operation whose table disappears under it. A firewall reload flushes once or
+  /// twice; a program that flushes continuously must not keep the guard from its other addresses.
+  static let flushRetries = 4
   /// How often a managed unit is checked.
   static let unitCheck = TimeSpan.seconds(1)
   /// A unit is killed this long before its stop timeout ends, so that it is gone by then.

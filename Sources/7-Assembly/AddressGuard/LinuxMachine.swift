@@ -14,13 +14,15 @@ final class LinuxMachine: Machine {
     let interface: NetworkInterface
     let lease: AddressLease
     /// Nil: the lower tier.
-    let gate: Gate?
+    var gate: Gate?
+    /// The deadline of the last opening; nil while the fence is closed.
+    var openUntil: Instant?
     let segment: Segment
     let watch: NetworkWatch
     var hasCarrier: Bool
     /// Whether the address was added and not removed since.
     var isKept = false
-    var isForwarding = false
+    var balancer: (rules: Forwarding, table: InstalledTable)?
     /// Who asked last whether the address is free.
     var asker: HardwareAddress?
 
@@ -82,7 +84,7 @@ final class LinuxMachine: Machine {
       if try AddressLease.removeLeftovers(of: place.address) {
         say("removed \(place.address), left over from a previous vipguard process")
       }
-      try? ForwardingTable(for: place.address).install(nil, by: gates)
+      _ = try? ForwardingTable(for: place.address).install(nil, by: gates)
       try HostCheck.pass(place)
       let interface = try NetworkInterface.named(place.interface)
       let watch = try NetworkWatch(for: place.address, on: interface)
@@ -99,7 +101,7 @@ final class LinuxMachine: Machine {
       return GuardStanding(
         tier: reason.map { .lifetimeOnly($0) } ?? .gate, hardware: interface.hardwareAddress)
     } catch {
-      throw MachineFault("\(place.address) on \(place.interface): \(error.sentence)")
+      throw MachineFault(error, at: place)
     }
   }
 
@@ -123,7 +125,7 @@ final class LinuxMachine: Machine {
       attempt("remove") { () throws(NetworkFault) in try post.lease.remove() }
     }
     for post in posts {
-      if post.isForwarding { try? forward(nil, at: post.place) }
+      if post.balancer != nil { try? forward(nil, at: post.place) }
       attempt("dismantle") { () throws(NetworkFault) in try post.gate?.uninstall() }
     }
     posts = []
@@ -148,13 +150,62 @@ final class LinuxMachine: Machine {
   }
 
   func open(_ place: GuardHello.Place, until: Instant) throws(MachineFault) -> Bool {
-    guard let gate = post(at: place).gate else { return true }
-    return try told(place) { () throws(NetworkFault) in try gate.open(until: until) }
+    let post = post(at: place)
+    // A renewal skips the check, because it fails if the table is gone.
+    let isClaim = post.openUntil == nil
+    post.openUntil = nil
+    let isOpen = try retryingAfterFlush(place) { (isRetry) throws(NetworkFault) in
+      if isClaim || isRetry { _ = try reinstallMissingRules(of: post) }
+      return try post.gate?.open(until: until) ?? true
+    }
+    if isOpen { post.openUntil = until }
+    return isOpen
+  }
+
+  func restoreRules(of place: GuardHello.Place) throws(MachineFault) {
+    let post = post(at: place)
+    _ = try retryingAfterFlush(place) { (isRetry) throws(NetworkFault) in
+      guard try reinstallMissingRules(of: post) || isRetry, let until = post.openUntil else {
+        return false
+      }
+      return try post.gate?.open(until: until) ?? true
+    }
+  }
+
+  /// - Returns: whether the fence was reinstalled. It is closed then.
+  private func reinstallMissingRules(of post: Post) throws(NetworkFault) -> Bool {
+    let address = post.place.address
+    let lacksFence = post.gate?.isIntact == false
+    if lacksFence {
+      // A new one, because an interface that the old one covered may no longer exist.
+      let gate = try Gate(for: address, on: post.interface, by: gates)
+      try gate.install()
+      post.gate = gate
+      say("reinstalled the nftables fence of \(address), which another program had changed")
+    }
+    if let (rules, table) = post.balancer, !table.isIntact {
+      try install(rules, at: post)
+      say("reinstalled the load balancer rules of \(address), which another program had changed")
+    }
+    return lacksFence
+  }
+
+  /// Repeats `body`, passing true, while it fails because a table has disappeared.
+  private func retryingAfterFlush(
+    _ place: GuardHello.Place, _ body: (_ isRetry: Bool) throws(NetworkFault) -> Bool
+  ) throws(MachineFault) -> Bool {
+    for attempt in 0..<Limits.flushRetries {
+      do throws(NetworkFault) { return try body(attempt > 0) } catch {
+        guard case .refused(_, ENOENT) = error else { throw MachineFault(error, at: place) }
+      }
+    }
+    return try told(place) { () throws(NetworkFault) in try body(true) }
   }
 
   func shut(_ place: GuardHello.Place) throws(MachineFault) {
-    let gate = post(at: place).gate
-    try told(place) { () throws(NetworkFault) in try gate?.shut() }
+    let post = post(at: place)
+    post.openUntil = nil
+    try told(place) { () throws(NetworkFault) in try post.gate?.shut() }
   }
 
   func announce(_ place: GuardHello.Place) {
@@ -176,8 +227,12 @@ final class LinuxMachine: Machine {
     guard forwarding == nil || table.isForwardingEnabled(on: place.interface) else {
       throw MachineFault("IP forwarding is off on \(place.interface): run kvctl setup --balancer")
     }
-    try told(place) { () throws(NetworkFault) in try table.install(forwarding, by: gates) }
-    post.isForwarding = forwarding != nil
+    try told(place) { () throws(NetworkFault) in try install(forwarding, at: post) }
+  }
+
+  private func install(_ forwarding: Forwarding?, at post: Post) throws(NetworkFault) {
+    let table = try ForwardingTable(for: post.place.address).install(forwarding, by: gates)
+    post.balancer = if let forwarding, let table { (forwarding, table) } else { nil }
   }
 
   func resetConnections(of place: GuardHello.Place) {
@@ -280,11 +335,17 @@ final class LinuxMachine: Machine {
     do throws(NetworkFault) {
       return try body()
     } catch {
-      throw MachineFault("\(place.address) on \(place.interface): \(error.sentence)")
+      throw MachineFault(error, at: place)
     }
   }
 
   private func attempt(_ what: String, _ body: () throws(NetworkFault) -> Void) {
     do throws(NetworkFault) { try body() } catch { say("cannot \(what): \(error.sentence)") }
+  }
+}
+
+extension MachineFault {
+  fileprivate init(_ error: NetworkFault, at place: GuardHello.Place) {
+    self.init("\(place.address) on \(place.interface): \(error.sentence)")
   }
 }

@@ -19,9 +19,12 @@ protocol Machine: AnyObject {
   /// Removes the address; one that is gone already is removed.
   func remove(_ place: GuardHello.Place) throws(MachineFault)
   /// Opens the gate until then. False: that was too late, and it is shut again. A place without a
-  /// gate is always open.
+  /// gate is always open. Rules that another program has removed are reinstalled first.
   func open(_ place: GuardHello.Place, until: Instant) throws(MachineFault) -> Bool
   func shut(_ place: GuardHello.Place) throws(MachineFault)
+  /// Reinstalls the fence and the forwarding rules if another program has removed them. The fence
+  /// keeps its state: closed, or open until the same deadline.
+  func restoreRules(of place: GuardHello.Place) throws(MachineFault)
   /// Says on the segment that the address is here. Best effort: it is said again soon.
   func announce(_ place: GuardHello.Place)
   /// Asks the segment who has the address; answers come as `MachineEvent.claimed`. Best effort.

@@ -98,6 +98,72 @@ struct KernelTests {
     #expect(answers == [true, true, false])
   }
 
+  /// What other programs do to the fence of `Sample.address`.
+  private static let flushes = [
+    "nft flush ruleset", "nft delete table netdev quoin_0a4d0064",
+    "nft flush table netdev quoin_0a4d0064", "ip link delete spare0 && nft flush ruleset",
+  ]
+
+  @Test(
+    "a claim or a renewal after a firewall reload succeeds, and the fence still closes",
+    arguments: flushes, [false, true])
+  func firewallReload(_ command: String, whileHolding: Bool) async throws {
+    let answers = try await OwnNetwork.run { network in
+      try OwnNetwork.ip("link add spare0 type veth peer name spare1")
+      let scene = try Scene(Sample.address, in: network)
+      var until = BootClock.now() + .seconds(2)
+      var isHeld = try !whileHolding || scene.claim(1, for: .seconds(2))
+      try OwnNetwork.shell(command)
+      if whileHolding {
+        until = until + .milliseconds(100)
+        isHeld = try isHeld && scene.keeper.receive(.renew(Term(1), until: until)).isEmpty
+        // A renewal does not notice missing rules in a table that exists; the periodic check does.
+        usleep(1_000_000)
+        _ = try scene.turn()
+      } else {
+        until = BootClock.now() + .milliseconds(500)
+        isHeld = try scene.claim(1, for: .milliseconds(500))
+      }
+      let during = try scene.isAnswered
+      // The guard is frozen from here on, and the address outlives the lease.
+      try scene.machine.keep(Sample.place())
+      _ = OwnNetwork.wait(upTo: 3000) { BootClock.now() > until }
+      return [isHeld, during, try scene.isAnswered]
+    }
+    #expect(answers == [true, true, false])
+  }
+
+  @Test(
+    "a standby restores its fence and its load balancer rules by itself",
+    arguments: [
+      "nft flush ruleset", "nft delete table ip quoin_0a4d0064",
+      "nft flush chain ip quoin_0a4d0064 to_backend",
+      // Another table of the same name, with as many rules.
+      "nft delete table ip quoin_0a4d0064 && "
+        + "nft 'table ip quoin_0a4d0064 { chain c { counter; counter; counter; counter; }; }'",
+    ])
+  func standbyRestoresRules(_ command: String) async throws {
+    let outcome = try await OwnNetwork.run { network in
+      try OwnNetwork.shell("echo 1 >/proc/sys/net/ipv4/ip_forward")
+      let scene = try Scene(Sample.address, in: network)
+      let backend = Forwarding.Target(IPAddress("10.77.0.4") ?? .unspecified(.v4), port: 8080)
+      let rules = Forwarding(
+        port: 80, isUDP: false, seed: 1, targets: [backend],
+        buckets: Array(repeating: 0, count: Forwarding.bucketCount))
+      var replies = try scene.keeper.receive(.forward(rules))
+      try OwnNetwork.shell(command)
+      usleep(1_000_000)
+      replies += try scene.turn()
+      for word in ["@live", "dnat", "8080"] {
+        try OwnNetwork.shell("nft list ruleset | grep \(word) >/dev/null")
+      }
+      // The restored fence is closed.
+      try scene.machine.keep(Sample.place())
+      return [replies.isEmpty, try scene.isAnswered]
+    }
+    #expect(outcome == [true, false])
+  }
+
   @Test("what a guard that was killed has left is no obstacle to the next one")
   func leftovers() async throws {
     let answers = try await OwnNetwork.run { network in

@@ -91,17 +91,18 @@ struct OwnNetwork {
   }
 
   /// Runs ip(8) in the namespace of this thread.
-  static func ip(_ command: String) throws {
-    let words = (["ip"] + command.split(separator: " ").map(String.init)).map { strdup($0) }
+  static func ip(_ command: String) throws { try shell("ip " + command) }
+
+  /// Runs a shell command in the namespace of this thread, and throws unless it succeeds.
+  static func shell(_ command: String) throws {
+    let arguments: [String] = ["sh", "-c", command]
+    let words = arguments.map { strdup($0) }
     defer { for word in words { free(word) } }
     var child = pid_t()
-    guard posix_spawnp(&child, "ip", nil, nil, words + [nil], environ) == 0 else {
-      throw Failure(description: "no ip(8)")
-    }
     var status: Int32 = 0
-    guard waitpid(child, &status, 0) == child, status == 0 else {
-      throw Failure(description: "ip(8) refuses \(command)")
-    }
+    guard posix_spawnp(&child, "sh", nil, nil, words + [nil], environ) == 0,
+      waitpid(child, &status, 0) == child, status == 0
+    else { throw Failure(description: "failed: \(command)") }
   }
 
   /// Asks every millisecond until the answer is yes; false when it never was.

@@ -38,7 +38,10 @@ package struct ForwardingTable {
   }
 
   /// Replaces the table in one step; nil removes it. Tracked connections keep their backends.
-  package func install(_ forwarding: Forwarding?, by socket: GateSocket) throws(NetworkFault) {
+  @discardableResult
+  package func install(
+    _ forwarding: Forwarding?, by socket: GateSocket
+  ) throws(NetworkFault) -> InstalledTable? {
     var batch = TableBatch(GateRules.table(of: address), family: family)
     // Deleting what is not there would fail.
     batch.addTable()
@@ -48,7 +51,9 @@ package struct ForwardingTable {
       addFilter(forwarding, to: &batch)
       addTranslation(forwarding, to: &batch)
     }
-    try socket.opened().request(batch.messages, "install the load balancer rules")
+    let table = try InstalledTable(
+      installing: batch, by: socket.opened(), "install the load balancer rules")
+    return forwarding == nil ? nil : table
   }
 
   private func addFilter(_ forwarding: Forwarding, to batch: inout TableBatch) {

@@ -18,6 +18,7 @@ package final class Gate {
 
   private let rules: GateRules
   private let socket: NetlinkSocket
+  private var table: InstalledTable?
   private var callTimes = CallTimes()
   /// The length of a jiffy, in which timeouts run: CLOCK_MONOTONIC_COARSE is as coarse as that.
   private let tick: TimeSpan
@@ -57,18 +58,23 @@ package final class Gate {
   /// Installs the gate, shut, in place of whatever an earlier process left of it; in one step, so
   /// that there is no instant without a gate. Call it before the address is added.
   package func install() throws(NetworkFault) {
+    let operation = "install the nftables fence"
     do {
-      try socket.request(rules.install(withEgress: true).messages, "install the nftables fence")
+      table = try InstalledTable(installing: rules.install(withEgress: true), by: socket, operation)
       guardsEgress = true
     } catch .unsupported {
       // Kernels before 5.16 know no egress hook: EOPNOTSUPP. Any other refusal may pass, and must
       // not cost the gate one of its sides for good.
-      try socket.request(rules.install(withEgress: false).messages, "install the nftables fence")
+      table = try InstalledTable(
+        installing: rules.install(withEgress: false), by: socket, operation)
       guardsEgress = false
     }
     // The first opening should already know what a call costs here.
     for _ in 0..<Limits.rehearsals { try shut() }
   }
+
+  /// False once another program has removed the fence, or any of its rules.
+  package var isIntact: Bool { table?.isIntact ?? false }
 
   /// How much earlier than asked the gate shuts: a timeout may run one jiffy longer than asked and
   /// starts up to one later, and only when the message has reached the kernel.

@@ -8,9 +8,10 @@ struct TableBatch {
   }
 
   let table: String
+  let family: UInt8
+  /// How many rules the batch adds.
+  private(set) var ruleCount = 0
   private var body: [NetlinkMessage] = []
-
-  private let family: UInt8
 
   /// - Parameter family: an NFPROTO_ number; netdev by default.
   init(_ table: String, family: UInt8 = 5) { (self.table, self.family) = (table, family) }
@@ -108,6 +109,7 @@ struct TableBatch {
 
   /// NFT_MSG_NEWRULE at the chain's end.
   mutating func addRule(to chain: String, _ expressions: [Expression]) {
+    ruleCount += 1
     change(6, [.create, .append]) {
       $0.attribute(2, chain)
       $0.nest(4) { list in
