@@ -69,7 +69,7 @@ class ServiceDrill:
         self._wait_for("kvctl status", "10.0.0.85 has no standby")
         wait_until("the unit to run", lambda: n1.run("systemctl is-active old").status == 0)
         expect(self._witness.must("kvctl address add 10.0.0.255"), "broadcast")
-        rejected(self._witness, "kvctl address add 10.0.0.101", "is a balancer")
+        rejected(self._witness, "kvctl address add 10.0.0.101", "in use by the balancer shop")
 
     def _hooks(self) -> None:
         print("==> Hooks", flush=True)

@@ -80,6 +80,27 @@ package struct AddressDefinition: Equatable {
     }
   }
 
+  /// What storing `new` over this definition would destroy, such as "the balancer shop". Nil if
+  /// `new` redefines the same service, or ends nothing that runs.
+  package func serviceDestroyed(by new: AddressDefinition) -> String? {
+    let name = self["name"] ?? ""
+    // The server names a service after its address by default.
+    let isRenamed = name != new["name"] ?? self["address"]
+    let (isBalancer, becomesBalancer) = (members["port"] != nil, new.members["port"] != nil)
+    if isBalancer { return isRenamed || !becomesBalancer ? "the balancer \(name)" : nil }
+    let lost = ["unit", "hook", "group"].filter { members[$0] != nil && !new.has($0, of: self) }
+    guard isRenamed && becomesBalancer || (isRenamed || becomesBalancer) && !lost.isEmpty else {
+      return nil
+    }
+    let details = lost.map { "\($0) \(self[$0] ?? "")" }.joined(separator: ", ")
+    return "the service \(name)" + (lost.isEmpty ? "" : " (\(details))")
+  }
+
+  /// The server completes a unit's name.
+  private func has(_ member: String, of old: AddressDefinition) -> Bool {
+    (member == "unit" ? self[member].flatMap(ManagedUnit.fullName) : self[member]) == old[member]
+  }
+
   /// Without the members that equal the server's defaults.
   package func withoutDefaults() -> AddressDefinition {
     let defaults = [

@@ -28,14 +28,15 @@ struct AddressAdd: AsyncParsableCommand {
 
   @Argument(help: "IP address, such as 10.0.0.50.") var address: String
   @OptionGroup var options: AddressOptions
-  @Flag(help: "Replace an existing definition without asking.") var yes = false
+  @Flag(help: "Replace an existing definition, even another service's, without asking.") var yes =
+    false
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
     var definition = AddressDefinition()
     definition.set("address", address)
     try options.apply(to: &definition)
-    try await definition.add(to: connection.client(), isConfirmed: yes)
+    try await definition.add(connection, isConfirmed: yes)
   }
 }
 
@@ -73,18 +74,28 @@ struct AddressSet: AsyncParsableCommand {
 }
 
 extension AddressDefinition {
-  /// Stores it, and says what that replaces. On a terminal it asks first.
-  func add(to client: KeyValueClient, isConfirmed: Bool) async throws {
+  /// Stores it, and says what that replaces. On a terminal it asks first; elsewhere it rejects a
+  /// definition that would destroy another service.
+  func add(_ connection: ConnectionOptions, isConfirmed: Bool) async throws {
+    let client = try connection.client()
     let address = try Self.address(self["address"] ?? "")
-    let old = try await client.serviceAddresses().addresses.first { $0.address == address }
-    let lost =
-      old.flatMap { try? AddressDefinition($0) }?.withoutDefaults().replaced(by: self)
-      .filter { !$0.hasPrefix("address ") }.joined(separator: "; ") ?? ""
-    if old?.definition["port"] != nil, self["port"] == nil, !isConfirmed, !Terminal.canAsk {
-      throw CommandFailure(
-        "\(address) is a balancer: use kvctl address set to change an option, or --yes to "
-          + "replace the balancer", status: .usage)
+    var old: AddressDefinition?
+    var destroyed: String?
+    // A removed address is listed as moving until its holder has released it.
+    _ = try await ServiceWait(client, connection.timeout).until { list in
+      let entry = list.addresses.first { $0.address == address }
+      old = entry.flatMap { try? AddressDefinition($0) }
+      destroyed = isConfirmed || Terminal.canAsk ? nil : old?.serviceDestroyed(by: self)
+      return destroyed == nil || entry?.isMoving == false
     }
+    if let destroyed {
+      throw CommandFailure(
+        "\(address) is in use by \(destroyed), which this would destroy: choose another address, "
+          + "change options with kvctl address set, or pass --yes to replace it", status: .usage)
+    }
+    let lost =
+      old?.withoutDefaults().replaced(by: self).filter { !$0.hasPrefix("address ") }
+      .joined(separator: "; ") ?? ""
     if !lost.isEmpty, !isConfirmed, Terminal.canAsk {
       try Terminal.ask("\(address) exists. This replaces: \(lost).", toType: "yes")
     }

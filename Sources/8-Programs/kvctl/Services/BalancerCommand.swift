@@ -72,6 +72,9 @@ struct BalancerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Create a balancer, or replace its whole definition.",
       discussion: """
+        An address has one balancer, with one port. The same name replaces the balancer; an \
+        address that another service uses needs --yes.
+
         Examples:
           kvctl balancer add web 10.0.0.101:80 --backends 10.0.0.11:80,10.0.0.12:80=2
           kvctl balancer add dns 10.0.0.102:53 --udp --backend-prefix backends/dns/
@@ -82,7 +85,8 @@ struct BalancerCommand: AsyncParsableCommand {
     var endpoint: String
     @OptionGroup var backends: Backends
     @Flag(help: "Forward UDP instead of TCP.") var udp = false
-    @Flag(help: "Replace an existing definition without asking.") var yes = false
+    @Flag(help: "Replace an existing definition, even another service's, without asking.") var yes =
+      false
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
@@ -96,7 +100,7 @@ struct BalancerCommand: AsyncParsableCommand {
       definition.set("port", UInt64(place.port))
       definition.set("protocol", udp ? "udp" : "tcp")
       backends.apply(to: &definition)
-      try await definition.add(to: connection.client(), isConfirmed: yes)
+      try await definition.add(connection, isConfirmed: yes)
     }
   }
 
