@@ -86,8 +86,21 @@ package struct Authority: Sendable {
 
   package var end: Date { certificate.notValidAfter }
 
-  /// False for a certificate that verifiers would not accept as an issuer.
-  package var isCA: Bool { (try? certificate.derBytes).flatMap(TrustedAuthority.init(der:)) != nil }
+  /// Throws unless nodes and clients would accept the certificates that this CA issues now.
+  package func checkCanIssue(at now: Date) throws(CertificateFault) {
+    guard certificate.isCA else { throw CertificateFault("it is not a CA certificate") }
+    guard (try? certificate.extensions.keyUsage)?.keyCertSign != false else {
+      throw CertificateFault("its key usage does not allow signing certificates")
+    }
+    // BoringSSL accepts only self-issued trust anchors.
+    guard certificate.issuer == certificate.subject else {
+      throw CertificateFault("it is an intermediate CA, but the cluster needs a self-signed one")
+    }
+    guard end > now else { throw CertificateFault("it has expired") }
+    guard certificate.notValidBefore <= now + Limits.clockDifference else {
+      throw CertificateFault("it is not valid yet, according to this machine's clock")
+    }
+  }
 
   package var keyText: String { key.pemRepresentation + "\n" }
 
@@ -98,6 +111,10 @@ package struct Authority: Sendable {
 }
 
 extension Certificate {
+  var isCA: Bool {
+    if case .isCertificateAuthority? = try? extensions.basicConstraints { true } else { false }
+  }
+
   var derBytes: [UInt8] {
     get throws(CertificateFault) {
       try CertificateFault.naming("cannot encode a certificate") {

@@ -13,9 +13,7 @@ package struct TrustedAuthority: Equatable, Sendable {
 
   /// Nil if the bytes are no certificate of a CA.
   package init?(der: [UInt8]) {
-    guard let certificate = try? Certificate(derEncoded: der),
-      case .isCertificateAuthority? = try? certificate.extensions.basicConstraints
-    else { return nil }
+    guard let certificate = try? Certificate(derEncoded: der), certificate.isCA else { return nil }
     self.certificate = certificate
   }
 
@@ -40,7 +38,19 @@ package struct TrustedAuthority: Equatable, Sendable {
     let documents = ((try? PEMDocument.parseMultiple(pemString: text)) ?? [])
       .filter { $0.discriminator == "CERTIFICATE" }
     guard !documents.isEmpty else { throw CertificateFault("\(file) contains no certificate") }
-    return documents.map(\.derBytes)
+    let anchors = documents.map(\.derBytes)
+    guard !anchors.allSatisfy(isUselessAsAnchor) else {
+      throw CertificateFault(
+        "\(file) contains no CA certificate; add the CA that issues client certificates")
+    }
+    return anchors
+  }
+
+  /// A self-signed certificate vouches for itself, and one of version 1 cannot be marked as a CA.
+  private static func isUselessAsAnchor(_ der: [UInt8]) -> Bool {
+    guard let certificate = try? Certificate(derEncoded: der) else { return false }
+    return !certificate.isCA && certificate.version == .v3
+      && certificate.issuer != certificate.subject
   }
 
   /// BoringSSL accepts only self-issued trust anchors, and does not check their signatures. So an

@@ -22,10 +22,10 @@ package struct ClusterSecret: Hashable, Sendable {
     do { authority = try Authority(certificate: certificate, key: key) } catch {
       throw CommandFailure("\(certificateFile) and tls.key: \(error)")
     }
-    guard authority.isCA else {
-      throw CommandFailure("\(certificateFile) is not a CA certificate")
+    do { try authority.checkCanIssue(at: Date()) } catch {
+      throw CommandFailure(
+        "\(certificateFile) cannot be the cluster's CA: \(error); kvctl cluster secret creates one")
     }
-    guard authority.end > Date() else { throw CommandFailure("\(certificateFile) has expired") }
     return authority
   }
 
