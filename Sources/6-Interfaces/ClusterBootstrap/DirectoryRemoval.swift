@@ -29,7 +29,7 @@ package enum DirectoryRemoval {
   }
 
   /// Removes from a directory what `isMeant` says.
-  static func empty(_ path: String, _ isMeant: (String) -> Bool) throws(CommandFailure) {
+  package static func empty(_ path: String, _ isMeant: (String) -> Bool) throws(CommandFailure) {
     for name in try LocalCluster.names(in: path) where isMeant(name) {
       try removeTree(path + "/" + name)
     }

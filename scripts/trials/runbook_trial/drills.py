@@ -13,6 +13,7 @@ from backend_drill import BackendDrill
 from bird_drill import BirdDrill
 from cloud_drill import CloudDrill
 from fault_drill import FaultDrill
+from host_drill import HostDrill
 from nspawn import Failed, Machine, prepare_network, wait_until
 from placement_drill import PlacementDrill
 from protocol_drill import ProtocolDrill
@@ -31,6 +32,7 @@ _CONFIGURATION = "/etc/quoin/node.yaml"
 _INSTALL = "apt install ./quoin_*.deb"
 # Each gets new machines, and the seed.
 _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
+    "host": lambda cluster, _: HostDrill(cluster).run(),
     "basics": lambda cluster, _: ServiceDrill(cluster).run(),
     "placement": lambda cluster, _: PlacementDrill(cluster).run(),
     "protocols": lambda cluster, _: ProtocolDrill(cluster).run(),

@@ -4,7 +4,6 @@ internal import Glibc
 internal import LinuxNetwork
 internal import NetworkTypes
 internal import NodeConfig
-internal import SystemPackage
 
 /// The node.yaml of a machine that is being set up. Settings and comments that it has are kept.
 struct MachineConfiguration {
@@ -48,16 +47,10 @@ struct MachineConfiguration {
     return file
   }
 
-  func write(_ file: ConfigurationFile) throws(CommandFailure) {
-    mkdir(FilePath(path).removingLastComponent().string, 0o755)
-    try ClusterCreation.write(file.text, to: path)
+  func write(_ file: ConfigurationFile, in transaction: SetupTransaction) throws(CommandFailure) {
+    try transaction.write(file.text, to: path)
     // The node's user must be able to read it, whatever the umask.
     if original == nil { chmod(path, 0o644) }
-  }
-
-  /// Puts back what was found.
-  func restore() {
-    if let original { try? write(original) } else { unlink(path) }
   }
 
   /// The settings for a VIP on the interface that is in its subnet; none for "none".

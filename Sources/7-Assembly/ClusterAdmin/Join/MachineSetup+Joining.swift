@@ -35,12 +35,15 @@ extension MachineSetup {
       try Dialing.encrypt(asNodeWillIn: existing.data)
       return try await join(existing.id, through: Dialing.client(issuer, within: timeout), as: aim)
     }
-    try Self.prepare(directory)
+    try prepare(directory)
     let enrollment = try await Enrollment.redeem(token, orReuse: directory)
     try store(enrollment, as: enrollment.node)
     let cluster = Dialing.client(issuer, within: timeout)
     let id = try await ownID(in: cluster.members()) ?? enrollment.node
     if id != enrollment.node { try store(enrollment, as: id) }
+    transaction.note =
+      transaction.note
+      ?? "\(directory)/n\(id) keeps the certificates, so the command can be repeated"
     return try await join(id, through: cluster, as: aim)
   }
 
@@ -83,8 +86,14 @@ extension MachineSetup {
     if !ServiceManager.isPresent { try StoppedNodes.checkIsIdle(existing.data) }
     // First, so that a token that is used up changes nothing.
     var enrollment: Enrollment?
-    if let token { enrollment = try await Enrollment.redeem(token) }
-    if ServiceManager.isPresent { try await ServiceManager.stop() }
+    if let token {
+      enrollment = try await Enrollment.redeem(token)
+      transaction.note = "the token is used up: create another with kvctl member token"
+    }
+    if ServiceManager.isPresent {
+      try await transaction.recordRunning(ServiceManager.unit)
+      try await ServiceManager.stop()
+    }
     try moveAside(existing)
     if let enrollment { try store(enrollment, as: enrollment.node) }
   }
@@ -99,7 +108,23 @@ extension MachineSetup {
           + "contents elsewhere manually, and repeat the command")
     }
     _ = rename(RootPassword(in: directory).file, RootPassword(in: aside).file)
+    transaction.onUndo { try moveBack(aside, to: existing.data) }
     monitor.warn("the old data is in \(aside); it may have writes that the joined cluster lacks")
+  }
+
+  private func moveBack(_ aside: String, to data: String) throws(CommandFailure) {
+    // Without data, a node's directory has at most the certificates of this attempt.
+    for path in try LocalCluster.dataDirectories(directory)
+    where access(path + "/identity", F_OK) != 0 {
+      try SetupTransaction.emptyNode(path)
+      rmdir(path)
+    }
+    guard rename(aside, data) == 0 else {
+      throw CommandFailure(
+        "cannot move \(aside) back to \(data): \(String(cString: strerror(errno)))")
+    }
+    _ = rename(RootPassword(in: data).file, RootPassword(in: directory).file)
+    monitor.warn("the old data is back in \(data)")
   }
 
   private var timeout: Duration { .seconds(10) }
@@ -150,6 +175,7 @@ extension MachineSetup {
       let found = existing == nil ? try await waitForResponse() : nil
       // The leader notices by itself that a member has a new disk.
       arrival.disk = found?.disk
+      if member == nil { try transaction.checkIsNotInterrupted() }
       if let found, member == nil {
         try await cluster.addMember(
           found, peerAddress: "\(peer)", clientAddress: "\(client)", as: aim)
@@ -157,10 +183,17 @@ extension MachineSetup {
         try await cluster.moveMember(node, peerAddress: "\(peer)", clientAddress: "\(client)")
       }
     } catch {
-      if (error as? ClientError)?.outcome != .unknown { await undoStart() }
+      transaction.isCommitted = (error as? ClientError)?.outcome == .unknown
       throw error
     }
-    try await arrival.watch(cluster, until: .now + Limits.joinTimeout)
+    // The member may count toward the quorum from now on, so it stays unless the leader removes it.
+    transaction.isCommitted = true
+    do throws(CommandFailure) {
+      try await arrival.watch(cluster, until: .now + Limits.joinTimeout)
+    } catch {
+      transaction.isCommitted = (try? await cluster.members()).map(arrival.step) != .left
+      throw error
+    }
     // A learner is a member as soon as that is committed, which may be before it has heard of it.
     let end = ContinuousClock.now + timeout
     while goal == .learner, .now < end, try await waitForResponse().hasLeader == false {
@@ -192,6 +225,7 @@ extension MachineSetup {
     while true {
       let status = try await cluster.status()
       if status.nodes.contains(where: { $0.id == status.leader && $0.reachable }) { return status }
+      try transaction.checkIsNotInterrupted()
       guard .now < end else {
         throw CommandFailure(
           "the cluster has no leader, so it cannot add a node: see kvctl status on a member, then "

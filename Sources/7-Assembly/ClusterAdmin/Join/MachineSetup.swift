@@ -9,7 +9,7 @@ internal import PosixStorage
 internal import SystemPackage
 
 /// Turns an installed package into a node: writes its configuration and data, and starts its
-/// service. It checks what it can first, undoes a failed start, and may be repeated.
+/// service. It checks what it can first, records each change in a transaction, and may be repeated.
 package struct MachineSetup {
   /// What the operator has asked for.
   package struct Options {
@@ -37,23 +37,26 @@ package struct MachineSetup {
   let configuration: MachineConfiguration
   let hasOwnVIP: Bool
   let monitor: any ProgressMonitor
+  let transaction: SetupTransaction
   private let hosting: ServiceHosting
   private let chosen: MachineConfiguration.Values
 
   /// Changes nothing, except to finish an interrupted creation.
   package init(
-    client: HostPort, peer: HostPort, _ options: Options, monitor: any ProgressMonitor
+    client: HostPort, peer: HostPort, _ options: Options, in transaction: SetupTransaction,
+    monitor: any ProgressMonitor
   ) async throws(CommandFailure) {
     guard !ServiceManager.isPresent || geteuid() == 0 else {
       throw CommandFailure("setup configures a system service: run it as root", status: .usage)
     }
     (self.client, self.peer, self.monitor) = (client, peer, monitor)
+    self.transaction = transaction
     directory = try Self.checked(directory: options.data, "--data")
     configuration = try MachineConfiguration(at: options.configuration)
     hasOwnVIP = options.vip != nil || options.isWitness
     hosting = ServiceHosting(
       units: options.units, enablesForwarding: options.enablesForwarding,
-      program: options.guardProgram)
+      program: options.guardProgram, transaction: transaction)
     try await hosting.check()
     try OwnAddress.check(client.host)
     var chosen = try MachineConfiguration.virtualAddress(options.vip ?? "none", beside: client.host)
@@ -145,31 +148,45 @@ package struct MachineSetup {
   package func createCluster(
     with authority: Authority?, from restoration: Restoration? = nil
   ) async throws(CommandFailure) {
-    try Self.prepare(directory)
+    try prepare(directory)
     let creation = ClusterCreation(
       directory: directory, nodes: [file(1)], authority: authority,
       authentication: authority == nil ? .disabled : .generatedPassword)
     // The data first: with a configuration alone, this machine would wait for a cluster.
+    let data = "\(directory)/n1"
+    transaction.recordDirectory(data)
     if let restoration { try restoration.run(creation) } else { try creation.run() }
-    do throws(CommandFailure) { try await start(1) } catch {
-      try? DirectoryRemoval.removeNode("\(directory)/n1")
-      unlink(RootPassword(in: directory).file)
-      throw error
+    // Only now: a creation that fails may have found another process's cluster here.
+    let password = RootPassword(in: directory).file
+    transaction.onUndo {
+      try SetupTransaction.emptyNode(data)
+      unlink(password)
     }
+    try await start(1, isNewCluster: true)
   }
 
-  /// Writes the configuration and starts the service. If that fails, both are as they were before.
+  /// Writes the configuration and starts the service.
   /// - Parameter inherited: settings of the cluster, which the operator's options override.
   package func start(
-    _ id: UInt64, inherited: [(key: ConfigurationKey, value: String)] = []
+    _ id: UInt64, inherited: [(key: ConfigurationKey, value: String)] = [],
+    isNewCluster: Bool = false
   ) async throws(CommandFailure) {
+    try transaction.checkIsNotInterrupted()
     let others = inherited.filter { value in !chosen.contains { $0.key == value.key } }
     let values = (chosen + others).enumerated()
       .sorted { ($0.element.key.section, $0.offset) < ($1.element.key.section, $1.offset) }
     let revised = try configuration.revised(with: file(id).values + values.map(\.element))
     let directories = [directory] + (revised[.backupTo].map { [$0] } ?? [])
-    for path in directories { try Self.prepare(path) }
-    try configuration.write(revised)
+    if ServiceManager.isPresent { try await transaction.recordRunning(ServiceManager.unit) }
+    for path in directories { try prepare(path) }
+    if existing == nil, !isNewCluster {
+      transaction.recordNewNode(in: "\(directory)/n\(id)")
+    }
+    if isNewCluster, let backups = revised[.backupTo], Self.isEmpty(backups) {
+      // Backups of a cluster that was undone would be mistaken for those of the next one.
+      transaction.onUndo { try DirectoryRemoval.empty(backups) { $0 != "lost+found" } }
+    }
+    try configuration.write(revised, in: transaction)
     let isChanged = revised.text != configuration.original?.text
     if existing != nil, isChanged {
       monitor.warn("\(configuration.path) has changed; restarting the node")
@@ -179,35 +196,40 @@ package struct MachineSetup {
         "systemd is not running: start the node manually with: kvnode --config "
           + "\(configuration.path)")
     }
-    do throws(CommandFailure) {
-      try await ServiceManager.allow(directories)
-      try await hosting.apply(revised)
-      try await ServiceManager.start(
-        restarting: existing == nil || isChanged)
-      try await ServiceManager.enable()
-    } catch {
-      await undoStart()
-      throw CommandFailure("\(error.message); the setup was undone", status: error.status)
-    }
+    try await ServiceManager.allow(directories, in: transaction)
+    try await hosting.apply(revised)
+    try await startService(restarting: existing == nil || isChanged)
   }
 
-  func undoStart() async {
-    configuration.restore()
-    guard ServiceManager.isPresent else { return }
-    try? await ServiceManager.stop()
-    if existing != nil, configuration.original != nil {
-      try? await ServiceManager.start(restarting: false)
-    } else {
-      try? await ServiceManager.allow([])
+  private func startService(restarting: Bool) async throws(CommandFailure) {
+    try transaction.checkIsNotInterrupted()
+    // The node's unit starts the guard's.
+    for unit in [ServiceManager.guardUnit, ServiceManager.unit] {
+      try await transaction.recordStopped(unit)
     }
+    if restarting { transaction.onUndo { try await ServiceManager.stop() } }
+    try await ServiceManager.start(restarting: restarting, monitor: monitor)
+    try await transaction.enable(ServiceManager.unit)
+    try transaction.checkIsNotInterrupted()
+  }
+
+  private static func isEmpty(_ directory: String) -> Bool {
+    (try? PosixFileSystem(root: directory).list(""))?.allSatisfy { $0 == "lost+found" } == true
   }
 
   /// Creates a directory for the service, or hands it an empty one.
-  static func prepare(_ path: String) throws(CommandFailure) {
-    let files = PosixFileSystem(root: path)
-    do { try files.makeRoot() } catch { throw CommandFailure("cannot create \(path): \(error)") }
-    guard geteuid() == 0, let user = getpwnam(ServiceManager.user)?.pointee,
-      (try? files.list(""))?.allSatisfy({ $0 == "lost+found" }) == true
+  func prepare(_ path: String) throws(CommandFailure) {
+    transaction.recordDirectory(path)
+    let parents = sequence(first: FilePath(path)) {
+      $0.components.count > 1 ? $0.removingLastComponent() : nil
+    }
+    let newParents = parents.dropFirst().map(\.string).filter { access($0, F_OK) != 0 }
+    do { try PosixFileSystem(root: path).makeRoot() } catch {
+      throw CommandFailure("cannot create \(path): \(error)")
+    }
+    // The service's user must be able to pass through them.
+    for parent in newParents { chmod(parent, 0o755) }
+    guard geteuid() == 0, let user = getpwnam(ServiceManager.user)?.pointee, Self.isEmpty(path)
     else { return }
     _ = chown(path, user.pw_uid, user.pw_gid)
     chmod(path, 0o750)
@@ -221,6 +243,7 @@ package struct MachineSetup {
     let end = ContinuousClock.now + ClusterStart.timeout
     while true {
       if let node = try? await client.node() { return node }
+      try transaction.checkIsNotInterrupted()
       guard ContinuousClock.now < end else {
         throw CommandFailure(
           "the node does not respond at \(endpoint); check journalctl -u "

@@ -3,6 +3,8 @@ internal import ClusterBootstrap
 internal import Glibc
 internal import GuardProtocol
 internal import NodeConfig
+internal import PosixStorage
+internal import WriteAheadLog
 
 /// The root-owned files that decide what service addresses may do on a host with systemd.
 struct ServiceHosting {
@@ -11,6 +13,7 @@ struct ServiceHosting {
   let enablesForwarding: Bool
   /// The path of vipguard.
   let program: String
+  let transaction: SetupTransaction
 
   private static let guardOptions = "/etc/quoin/vipguard.env"
   private static let systemd = "/etc/systemd/system"
@@ -31,10 +34,13 @@ struct ServiceHosting {
     let networks = configuration[.addressesNetworks]?.filter { !$0.isWhitespace }
     let options = Self.notice + (networks.map { "VIPGUARD_OPTIONS=--networks \($0)\n" } ?? "")
     if (try? Dialing.text(Self.guardOptions)) ?? Self.notice != options {
-      try ClusterCreation.write(options, to: Self.guardOptions)
-      try await ServiceManager.control("try-restart", "quoin-vipguard.service")
+      transaction.onUndo {
+        try await ServiceManager.control("try-restart", ServiceManager.guardUnit)
+      }
+      try transaction.write(options, to: Self.guardOptions)
+      try await ServiceManager.control("try-restart", ServiceManager.guardUnit)
     }
-    if enablesForwarding { try Self.enableForwarding(v6: networks?.contains(":") == true) }
+    if enablesForwarding { try enableForwarding(v6: networks?.contains(":") == true) }
     for unit in units { try await allow(unit) }
   }
 
@@ -77,31 +83,61 @@ struct ServiceHosting {
       """,
       "\(unit).d/50-quoin.conf": "[Unit]\nConditionPathExists=\(permit)\nStartLimitIntervalSec=0",
     ]
-    mkdir("\(Self.systemd)/\(unit).d", 0o755)
-    for (name, text) in files {
-      try ClusterCreation.write(Self.notice + text + "\n", to: "\(Self.systemd)/\(name)")
+    // A node that takes control of the unit stops it.
+    if !unit.hasSuffix("@.service") { try await transaction.recordRunning(unit) }
+    try await transaction.changeUnitFiles { () throws(CommandFailure) in
+      for (name, text) in files {
+        try transaction.write(Self.notice + text + "\n", to: "\(Self.systemd)/\(name)")
+      }
     }
-    try await ServiceManager.control("daemon-reload")
-    try await ServiceManager.control("enable", "--now", "\(holder).socket")
+    let socket = "\(holder).socket"
+    try await transaction.enable(socket)
+    guard try await ServiceManager.activity(of: socket) == .inactive else { return }
+    transaction.onUndo {
+      try await ServiceManager.control("stop", socket, "\(holder)@*.service")
+      unlink(UnitSocket.path(of: unit))
+    }
+    try await ServiceManager.control("start", socket)
   }
 
   /// Without `be_liberal`, a host that gets an address back drops packets of connections that have
   /// moved on meanwhile.
-  private static func enableForwarding(v6: Bool) throws(CommandFailure) {
+  private func enableForwarding(v6: Bool) throws(CommandFailure) {
     let keys =
       ["net/ipv4/ip_forward", "net/netfilter/nf_conntrack_tcp_be_liberal"]
       + (v6 ? ["net/ipv6/conf/all/forwarding"] : [])
-    for directory in ["/etc/sysctl.d", "/etc/modules-load.d"] { mkdir(directory, 0o755) }
-    try ClusterCreation.write(notice + "nf_conntrack\n", to: "/etc/modules-load.d/quoin.conf")
-    try ClusterCreation.write(
-      notice + keys.map { "\($0) = 1\n" }.joined(), to: "/etc/sysctl.d/50-quoin.conf")
-    for key in keys {
-      let file = open("/proc/sys/" + key, O_WRONLY | O_CLOEXEC)
-      defer { close(file) }
-      // The module that has be_liberal may be loaded only by the first balancer.
-      guard file >= 0 && write(file, "1", 1) == 1 || key.contains("netfilter") else {
-        throw CommandFailure("cannot set /proc/sys/\(key): \(String(cString: strerror(errno)))")
+    try transaction.write(Self.notice + "nf_conntrack\n", to: "/etc/modules-load.d/quoin.conf")
+    try transaction.write(
+      Self.notice + keys.map { "\($0) = 1\n" }.joined(), to: "/etc/sysctl.d/50-quoin.conf")
+    // The kernel overwrites these whenever a global switch changes, so they are restored after it.
+    var dependents = ["net/ipv4/conf/all/accept_redirects"]
+    for directory in ["net/ipv4/conf"] + (v6 ? ["net/ipv6/conf"] : []) {
+      let files = PosixFileSystem(root: "/proc/sys/" + directory, access: .readOnly)
+      let interfaces = ((try? files.list("")) ?? []).filter { $0 != "all" }
+      dependents += interfaces.map { "\(directory)/\($0)/forwarding" }
+    }
+    for key in dependents + keys {
+      guard let old = Self.sysctl(key) else { continue }
+      transaction.onUndo {
+        if let new = Self.sysctl(key), new != old { try Self.setSysctl(key, to: old) }
       }
+    }
+    for key in keys {
+      do throws(CommandFailure) { try Self.setSysctl(key, to: "1") } catch {
+        // The module that has be_liberal may be loaded only by the first balancer.
+        guard key.contains("netfilter") else { throw error }
+      }
+    }
+  }
+
+  /// Nil if the kernel has no such setting.
+  private static func sysctl(_ key: String) -> String? { try? Dialing.text("/proc/sys/" + key) }
+
+  private static func setSysctl(_ key: String, to value: String) throws(CommandFailure) {
+    let file = open("/proc/sys/" + key, O_WRONLY | O_CLOEXEC)
+    defer { close(file) }
+    guard file >= 0, write(file, value, value.utf8.count) == value.utf8.count else {
+      throw CommandFailure("cannot set /proc/sys/\(key): \(String(cString: strerror(errno)))")
     }
   }
 }

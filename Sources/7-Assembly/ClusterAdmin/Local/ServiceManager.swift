@@ -6,40 +6,48 @@ internal import Glibc
 /// systemd, where it runs.
 enum ServiceManager {
   static let unit = "quoin-kvnode.service"
+  static let guardUnit = "quoin-vipguard.service"
   /// Whom the unit runs as.
   static let user = "quoin"
   /// What the unit may write to without a drop-in.
   private static let usualDirectories = ["/var/lib/quoin", "/var/backups/quoin"]
-  private static let dropInDirectory = "/etc/systemd/system/\(unit).d"
-  static let dropIn = dropInDirectory + "/50-directories.conf"
+  static let dropIn = "/etc/systemd/system/\(unit).d/50-directories.conf"
 
   /// As sd_booted(3) finds out.
   static var isPresent: Bool { access("/run/systemd/system", F_OK) == 0 }
 
   /// Lets the unit write to these directories, and makes it wait for their mounts.
-  static func allow(_ directories: [String]) async throws(CommandFailure) {
-    let others = directories.filter { path in
+  static func allow(
+    _ directories: [String], in transaction: SetupTransaction
+  ) async throws(CommandFailure) {
+    let paths = directories.filter { path in
       !usualDirectories.contains { path == $0 || path.hasPrefix($0 + "/") }
+    }.joined(separator: " ")
+    guard !paths.isEmpty || access(dropIn, F_OK) == 0 else { return }
+    try await transaction.changeUnitFiles { () throws(CommandFailure) in
+      if paths.isEmpty {
+        try transaction.recordFile(dropIn)
+        unlink(dropIn)
+      } else {
+        try transaction.write(
+          "# Written by kvctl setup.\n[Unit]\nRequiresMountsFor=\(paths)\n\n"
+            + "[Service]\nReadWritePaths=\(paths)\n", to: dropIn)
+      }
     }
-    if others.isEmpty {
-      guard unlink(dropIn) == 0 else { return }
-    } else {
-      let paths = others.joined(separator: " ")
-      mkdir(dropInDirectory, 0o755)
-      try ClusterCreation.write(
-        "# Written by kvctl setup.\n[Unit]\nRequiresMountsFor=\(paths)\n\n"
-          + "[Service]\nReadWritePaths=\(paths)\n", to: dropIn)
-    }
-    try await control("daemon-reload")
   }
 
   /// Returns once the node listens; throws its last log line if it does not.
-  /// - Parameter restarting: also if it is running.
-  static func start(restarting: Bool) async throws(CommandFailure) {
+  /// - Parameters:
+  ///   - restarting: also if it is running.
+  ///   - monitor: its interruption ends the wait, but not the start.
+  static func start(
+    restarting: Bool, monitor: any ProgressMonitor = SilentMonitor()
+  ) async throws(CommandFailure) {
     let began = time(nil)
     do throws(CommandFailure) {
-      try await control(restarting ? "restart" : "start", unit)
+      try await control([restarting ? "restart" : "start", unit], monitor: monitor)
     } catch {
+      guard !monitor.isInterrupted else { throw error }
       let log = try? await run([
         "journalctl", "--quiet", "--identifier=kvnode", "--since=@\(began)", "--lines=1",
         "--output=cat",
@@ -51,21 +59,41 @@ enum ServiceManager {
 
   static func stop() async throws(CommandFailure) { try await control("stop", unit) }
 
-  /// Starts the node with the machine from now on.
-  static func enable() async throws(CommandFailure) { try await control("enable", unit) }
+  /// Whether a unit runs, or is being started or restarted.
+  enum Activity { case active, activating, inactive }
+
+  static func activity(of unit: String) async throws(CommandFailure) -> Activity {
+    switch try await control(["show", "--property=ActiveState", "--value", "--", unit]) {
+    case "active", "reloading": .active
+    case "activating": .activating
+    default: .inactive
+    }
+  }
+
+  static func isEnabled(_ unit: String) async throws(CommandFailure) -> Bool {
+    try await control(["show", "--property=UnitFileState", "--value", "--", unit]) == "enabled"
+  }
 
   static func isInstalled(_ unit: String) async throws(CommandFailure) -> Bool {
     try await run(["systemctl", "cat", "--", unit]).succeeded
   }
 
   static func control(_ words: String...) async throws(CommandFailure) {
-    let (succeeded, output) = try await run(["systemctl"] + words)
-    guard !succeeded else { return }
+    try await control(words, monitor: SilentMonitor())
+  }
+
+  /// - Returns: what systemctl has printed.
+  @discardableResult
+  private static func control(
+    _ words: [String], monitor: any ProgressMonitor = SilentMonitor()
+  ) async throws(CommandFailure) -> String {
+    let (succeeded, output) = try await run(["systemctl"] + words, monitor: monitor)
+    guard !succeeded else { return output }
     throw CommandFailure("systemctl \(words.joined(separator: " ")) failed: \(output)")
   }
 
   private static func run(
-    _ words: [String]
+    _ words: [String], monitor: any ProgressMonitor = SilentMonitor()
   ) async throws(CommandFailure) -> (succeeded: Bool, output: String) {
     let log = "/run/kvctl-\(getpid()).log"
     defer { unlink(log) }
@@ -75,7 +103,13 @@ enum ServiceManager {
     } catch {
       throw CommandFailure(error.description)
     }
-    while process.exitStatus() == nil { try? await Task.sleep(for: .milliseconds(20)) }
+    while process.exitStatus() == nil {
+      guard !monitor.isInterrupted else {
+        process.kill()
+        throw CommandFailure("interrupted")
+      }
+      try? await Task.sleep(for: .milliseconds(20))
+    }
     let lines = ((try? Dialing.text(log)) ?? "").split(separator: "\n")
     return (process.exitStatus() == .exited(0), lines.joined(separator: " "))
   }

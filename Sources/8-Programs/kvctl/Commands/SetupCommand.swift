@@ -22,8 +22,9 @@ struct SetupCommand: AsyncParsableCommand {
       On the first machine, it creates the cluster and prints a join command for each other \
       machine. Machines that join inherit the VIP, history retention and backup settings.
 
-      A new cluster has TLS and authentication enabled. If the node does not start, the setup is \
-      undone. The command is safe to repeat.
+      A new cluster has TLS and authentication enabled. If the setup fails or is interrupted, \
+      its changes are undone, unless the cluster has already accepted this machine as a member. \
+      The command is safe to repeat.
 
       Examples:
         kvctl setup --host 10.0.0.1 --vip 10.0.0.100 --backup /var/backups/quoin
@@ -142,7 +143,10 @@ struct SetupCommand: AsyncParsableCommand {
       guard let host else {
         throw CommandFailure("a new cluster needs --host, this machine's address", status: .usage)
       }
-      return try await create(on: host)
+      let lines = try await SetupTransaction.run(monitor: TerminalMonitor()) {
+        try await create(on: host, $0)
+      }
+      return try Printer.print(lines)
     }
     let token = JoinToken(join)
     guard token != nil || !join.contains("/") || Endpoint(join) != nil else {
@@ -151,17 +155,15 @@ struct SetupCommand: AsyncParsableCommand {
     }
     let member = Endpoint(token?.place ?? join) ?? Endpoint(host: join, port: 7379)
     let own = if let host { host } else { try await OwnAddress.toward(member) }
-    if reset { try await self.setup(on: own).reset(toJoin: member, with: token) }
-    let setup = try await setup(on: own)
     let aim: MemberAim = learner ? .learner : .voter
-    Interruption.watch()
-    let joined =
-      if let token {
-        try await setup.join(with: token, as: aim)
-      } else {
-        try await setup.join(
-          through: { try ConnectionOptions.parse(["--endpoints", "\(member)"]).client() }, as: aim)
-      }
+    Interruption.watch(includingHangup: true)
+    let joined = try await SetupTransaction.run(monitor: TerminalMonitor()) { transaction in
+      if reset { try await self.setup(on: own, transaction).reset(toJoin: member, with: token) }
+      let setup = try await self.setup(on: own, transaction)
+      if let token { return try await setup.join(with: token, as: aim) }
+      return try await setup.join(
+        through: { try ConnectionOptions.parse(["--endpoints", "\(member)"]).client() }, as: aim)
+    }
     try Printer.print(MemberArrival.sentence(joined.node, reached: joined.standing))
     if joined.voters == 2 { Terminal.complain(StatusScreen.twoVoters) }
     for node in joined.unreachable.map(\.number) {
@@ -170,7 +172,8 @@ struct SetupCommand: AsyncParsableCommand {
     }
   }
 
-  private func setup(on host: String) async throws -> MachineSetup {
+  private func setup(on host: String, _ transaction: SetupTransaction) async throws -> MachineSetup
+  {
     var options = MachineSetup.Options()
     (options.configuration, options.data, options.vip, options.backups) = (
       config, data, vip, backup
@@ -180,25 +183,29 @@ struct SetupCommand: AsyncParsableCommand {
     if !unit.isEmpty { options.guardProgram = try Executable.find("vipguard") }
     return try await MachineSetup(
       client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),
-      options, monitor: TerminalMonitor())
+      options, in: transaction, monitor: TerminalMonitor())
   }
 
-  private func create(on host: String) async throws {
-    let setup = try await setup(on: host)
+  /// - Returns: the lines to print.
+  private func create(on host: String, _ transaction: SetupTransaction) async throws -> [String] {
+    let setup = try await setup(on: host, transaction)
     if let existing = setup.existing {
       guard restore == nil else {
         throw CommandFailure(
           "\(existing.data) already contains data; stop the service and move the data away "
             + "before you restore; nothing was changed")
       }
+      Interruption.watch(includingHangup: true)
       try await setup.start(existing.id)
-      return try Printer.print(
+      return [
         "this machine is already node \(existing.id), and its settings are up to date; to add "
-          + "machines, run kvctl member token")
+          + "machines, run kvctl member token"
+      ]
     }
     let client = Endpoint(host: host, port: clientPort)
     let authority = try plain ? nil : ca.map(Self.authority) ?? .made()
     let restoration = try await restoration(on: host)
+    Interruption.watch(includingHangup: true)
     try await setup.createCluster(with: authority, from: restoration)
     let folder = CertificateFolder(in: "\(setup.directory)/n1")
     let entries =
@@ -213,12 +220,12 @@ struct SetupCommand: AsyncParsableCommand {
     if !plain {
       lines.append("each token is valid once, for one hour; to create more, run kvctl member token")
     }
-    try Printer.print(lines)
-    guard restoration != nil else { return }
+    guard restoration != nil else { return lines }
     let settings = try LocalCluster.configuration(at: config)
     let warning = BackedUpState.offSiteWarning(
       directory: settings[.backupTo], command: settings[.backupCommand])
     if let warning { Terminal.complain(warning) }
+    return lines
   }
 
   /// The state that `--restore` names, unless the cluster that it comes from may be running.
@@ -239,10 +246,14 @@ struct SetupCommand: AsyncParsableCommand {
 
   private static func authority(in file: String) throws -> Authority {
     let text = try Dialing.text(file)
-    do { return try Authority(certificate: text, key: text) } catch {
+    do {
+      let authority = try Authority(certificate: text, key: text)
+      try authority.checkCanIssue(at: Date())
+      return authority
+    } catch {
       throw CommandFailure(
-        "--ca \(file) is not a file from kvctl ca export (\(error)); nothing was changed",
-        status: .usage)
+        "--ca \(file) cannot be the cluster's CA: \(error); pass a file from kvctl ca export, or "
+          + "omit --ca to create a CA; nothing was changed", status: .usage)
     }
   }
 

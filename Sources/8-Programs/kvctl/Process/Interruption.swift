@@ -6,10 +6,14 @@ enum Interruption {
   private static let happened = Atomic<Bool>(false)
 
   /// From now on the signals only set the flag.
-  static func watch() {
+  /// - Parameter includingHangup: also the loss of the terminal, unless nohup(1) ignores that.
+  static func watch(includingHangup: Bool = false) {
     // The flag must exist before a signal handler touches it.
     happened.store(false, ordering: .relaxed)
-    for number in [SIGINT, SIGTERM] {
+    var numbers = [SIGINT, SIGTERM]
+    // SIG_DFL is the null pointer.
+    if includingHangup, signal(SIGHUP, SIG_IGN) == nil { numbers.append(SIGHUP) }
+    for number in numbers {
       signal(number) { _ in Interruption.happened.store(true, ordering: .relaxed) }
     }
   }

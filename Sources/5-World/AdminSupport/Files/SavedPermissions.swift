@@ -1,0 +1,24 @@
+internal import Glibc
+
+/// The owner, group and mode that a file or directory had.
+package struct SavedPermissions: Equatable {
+  private let user: UInt32
+  private let group: UInt32
+  private let mode: UInt32
+
+  /// Nil if nothing can be found at `path`.
+  package init?(of path: String) {
+    var status = stat()
+    guard stat(path, &status) == 0 else { return nil }
+    (user, group, mode) = (status.st_uid, status.st_gid, status.st_mode & 0o7777)
+  }
+
+  /// Gives them back to `path`, if they have changed.
+  package func restore(to path: String) throws(CommandFailure) {
+    guard SavedPermissions(of: path) != self else { return }
+    guard chown(path, user, group) == 0, chmod(path, mode) == 0 else {
+      throw CommandFailure(
+        "cannot restore the owner and mode of \(path): \(String(cString: strerror(errno)))")
+    }
+  }
+}

@@ -1,0 +1,156 @@
+package import AdminSupport
+internal import Certificates
+internal import ClusterBootstrap
+internal import Glibc
+internal import PosixStorage
+internal import SystemPackage
+
+/// The changes that one run of `kvctl setup` makes to a machine. Each is recorded with the action
+/// that reverts it, and a failure runs those actions in reverse order.
+package final class SetupTransaction {
+  /// True while undoing would harm the cluster, because it counts on this node.
+  var isCommitted = false
+  /// What an undo cannot revert, for its report.
+  var note: String?
+  private var undoActions: [() async throws -> Void] = []
+  /// Whether more than directories were changed, so that the undo is worth reporting.
+  private var hasChanges = false
+  private let monitor: any ProgressMonitor
+
+  private init(_ monitor: any ProgressMonitor) { self.monitor = monitor }
+
+  /// Runs `body`. If it throws, undoes what it has recorded and reports the outcome.
+  package static func run<Value>(
+    monitor: any ProgressMonitor, _ body: (SetupTransaction) async throws -> Value
+  ) async throws -> Value {
+    let transaction = SetupTransaction(monitor)
+    // The actions refer to values that refer to the transaction.
+    defer { transaction.undoActions = [] }
+    do { return try await body(transaction) } catch {
+      guard let outcome = await transaction.rollBack() else { throw error }
+      guard let failure = error as? CommandFailure else {
+        monitor.warn(outcome)
+        throw error
+      }
+      let cause = failure.message.replacing("; nothing was changed", with: "")
+      throw CommandFailure("\(cause); \(outcome)", status: failure.status)
+    }
+  }
+
+  /// - Returns: the state in which the machine is left; nil if there is nothing to report.
+  private func rollBack() async -> String? {
+    guard !isCommitted else { return hasChanges ? "this machine's setup was kept" : nil }
+    var failures: [String] = []
+    for action in undoActions.reversed() {
+      do { try await action() } catch { failures.append("\(error)") }
+    }
+    guard hasChanges || !failures.isEmpty else { return nil }
+    let outcome =
+      failures.isEmpty
+      ? "the setup was undone"
+      : "some changes could not be reverted: " + failures.joined(separator: "; ")
+    return note.map { "\(outcome); \($0)" } ?? outcome
+  }
+
+  func checkIsNotInterrupted() throws(CommandFailure) {
+    if monitor.isInterrupted { throw CommandFailure("interrupted") }
+  }
+
+  func onUndo(_ action: @escaping () async throws -> Void) {
+    hasChanges = true
+    undoActions.append(action)
+  }
+
+  // MARK: Files
+
+  /// Writes a file, and creates its directory if that is missing.
+  func write(_ text: String, to path: String) throws(CommandFailure) {
+    let directory = FilePath(path).removingLastComponent().string
+    recordDirectory(directory)
+    mkdir(directory, 0o755)
+    try recordFile(path)
+    try ClusterCreation.write(text, to: path)
+  }
+
+  /// Call it before the file is written or removed.
+  func recordFile(_ path: String) throws(CommandFailure) {
+    guard let permissions = SavedPermissions(of: path) else {
+      return onUndo {
+        guard access(path, F_OK) == 0, unlink(path) != 0 else { return }
+        throw CommandFailure("cannot remove \(path): \(Errno(rawValue: errno))")
+      }
+    }
+    let text = try Dialing.text(path)
+    onUndo {
+      if (try? Dialing.text(path)) != text { try ClusterCreation.write(text, to: path) }
+      try permissions.restore(to: path)
+    }
+  }
+
+  /// Call it before the directory, or any of its parents, is created, removed or given away. A new
+  /// directory is removed only if it is empty.
+  func recordDirectory(_ path: String) {
+    if let permissions = SavedPermissions(of: path) {
+      undoActions.append {
+        mkdir(path, 0o700)
+        try permissions.restore(to: path)
+      }
+    } else if !FilePath(path).components.isEmpty {
+      recordDirectory(FilePath(path).removingLastComponent().string)
+      undoActions.append { _ = rmdir(path) }
+    }
+  }
+
+  /// Call it before a node without data is started in `path`. An undo keeps its certificates,
+  /// because the join token that they came from works only once.
+  func recordNewNode(in path: String) {
+    recordDirectory(path)
+    undoActions.append { try Self.emptyNode(path, keeping: CertificateFolder.name) }
+  }
+
+  /// Throws if a node is running there: one that did not stop, or one that systemd does not run.
+  static func emptyNode(_ path: String, keeping kept: String? = nil) throws(CommandFailure) {
+    guard access(path, F_OK) == 0 else { return }
+    let lock: DirectoryLock
+    do { lock = try DirectoryLock(directory: path) } catch {
+      throw CommandFailure("\(error): stop it, and empty \(path)")
+    }
+    defer { withExtendedLifetime(lock) {} }
+    try DirectoryRemoval.empty(path) { $0 != kept && $0 != "lost+found" }
+  }
+
+  // MARK: Units
+
+  /// Call it before a change that may stop the unit: an undo starts it again if it runs now.
+  func recordRunning(_ unit: String) async throws(CommandFailure) {
+    switch try await ServiceManager.activity(of: unit) {
+    case .active: onUndo { try await ServiceManager.control("start", unit) }
+    case .activating: onUndo { try await ServiceManager.control("start", "--no-block", unit) }
+    case .inactive: break
+    }
+  }
+
+  /// Call it before the unit is started: an undo stops it again unless it runs now.
+  func recordStopped(_ unit: String) async throws(CommandFailure) {
+    guard try await ServiceManager.activity(of: unit) == .inactive else { return }
+    onUndo {
+      try await ServiceManager.control("stop", unit)
+      // This fails for a unit that systemd has unloaded, which has no failure to forget.
+      try? await ServiceManager.control("reset-failed", unit)
+    }
+  }
+
+  /// Starts the unit with the machine from now on.
+  func enable(_ unit: String) async throws(CommandFailure) {
+    let wasEnabled = try await ServiceManager.isEnabled(unit)
+    try await ServiceManager.control("enable", unit)
+    if !wasEnabled { onUndo { try await ServiceManager.control("disable", unit) } }
+  }
+
+  /// Runs `change`, which edits unit files, and makes systemd read them: now, and after an undo.
+  func changeUnitFiles(_ change: () throws(CommandFailure) -> Void) async throws(CommandFailure) {
+    onUndo { try await ServiceManager.control("daemon-reload") }
+    try change()
+    try await ServiceManager.control("daemon-reload")
+  }
+}

@@ -1,0 +1,97 @@
+import Glibc
+import KeyValueClient
+import Testing
+
+extension EndToEnd {
+  /// Units and sysctls need systemd, and are covered by `scripts/trials/runbook --only host`.
+  @Suite(
+    "kvctl setup without systemd",
+    .enabled(if: access("/run/systemd/system", F_OK) != 0, "it would configure this machine"))
+  struct SetupTests {
+    /// A machine whose files are all below `root`.
+    private func setup(in root: String, beside cluster: Cluster) -> [String] {
+      [
+        "setup", "--host", cluster.host, "--client-port", "7401", "--peer-port", "7411",
+        "--config", root + "/etc/quoin/node.yaml", "--data", root + "/lib/quoin",
+      ]
+    }
+
+    /// Every path below `path`, with the contents of files. Lock files name their last holder.
+    private func contents(of path: String) -> [String: [UInt8]] {
+      var all = [path: Folder.read(path)]
+      for name in Folder.names(in: path) where name != "lock" {
+        all.merge(contents(of: "\(path)/\(name)")) { first, _ in first }
+      }
+      return all
+    }
+
+    /// Sends a signal to a join that is waiting for the operator to start the node.
+    private func interrupt(
+      _ arguments: [String], with signal: Int32, _ cluster: Cluster
+    ) async throws -> Cluster.Run {
+      let join = ["--join", cluster.endpoint(1).description]
+      let started = try cluster.begin(try #require(Programs.found).kvctl, arguments + join)
+      _ = try await eventually("setup waits for the node") {
+        Folder.text(started.files + ".err").contains("start the node manually") ? true : nil
+      }
+      started.process.signal(signal)
+      return try await started.finish()
+    }
+
+    @Test("an interrupted join leaves nothing behind", arguments: [SIGINT, SIGTERM, SIGHUP])
+    func interruptedJoin(_ signal: Int32) async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let root = cluster.folder.path + "/machine"
+        let arguments = setup(in: root, beside: cluster) + ["--backup", root + "/backups/quoin"]
+        let run = try await interrupt(arguments, with: signal, cluster)
+        #expect(run.code == 1 && run.errors.contains("interrupted; the setup was undone"), "\(run)")
+        #expect(access(root, F_OK) != 0, "\(contents(of: root).keys)")
+      }
+    }
+
+    @Test("a failed join with --reset puts the old data back")
+    func reset() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let root = cluster.folder.path + "/machine"
+        let arguments = setup(in: root, beside: cluster)
+        try #require(try await cluster.kvctl(arguments + ["--plain"]).code == 0)
+        let before = contents(of: root)
+        let run = try await interrupt(arguments + ["--reset"], with: SIGINT, cluster)
+        #expect(run.errors.contains("the setup was undone"), "\(run)")
+        let after = contents(of: root)
+        let isRestored = after == before
+        #expect(isRestored, "\(after.keys.sorted())")
+      }
+    }
+
+    @Test("a failed restore leaves nothing behind")
+    func restore() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let (root, saved) = (cluster.folder.path + "/machine", cluster.folder.path + "/saved")
+        try #require(try await cluster.ctl("snapshot", "save", saved).code == 0)
+        let run = try await cluster.kvctl(
+          setup(in: root, beside: cluster) + ["--restore", saved, "--backup", saved + "/below"])
+        #expect(run.code == 1 && run.errors.contains("the setup was undone"), "\(run)")
+        #expect(access(root, F_OK) != 0, "\(contents(of: root).keys)")
+      }
+    }
+
+    @Test("a node's certificate is rejected wherever a CA is expected")
+    func notACA() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let made = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
+        try #require(made.code == 0, "\(made.errors)")
+        let (tls, root) = (cluster.directory(1) + "/tls", cluster.folder.path + "/machine")
+        let leaf = cluster.folder.path + "/leaf.pem"
+        try Folder.write(Folder.read(tls + "/node.pem") + Folder.read(tls + "/node.key"), to: leaf)
+        let run = try await cluster.kvctl(setup(in: root, beside: cluster) + ["--ca", leaf])
+        #expect(run.code == 2 && run.errors.contains("not a CA certificate"), "\(run)")
+        #expect(access(root, F_OK) != 0)
+        let checked = try await cluster.kvnode([
+          "--config", cluster.configuration(1), "--check-config", "--tls-users", tls + "/node.pem",
+        ])
+        #expect(checked.code == 2 && checked.errors.contains("no CA certificate"), "\(checked)")
+      }
+    }
+  }
+}
