@@ -118,44 +118,12 @@ extension EndToEnd.ReleaseTests {
     @Test("a rolling upgrade and a rollback with TLS and authentication fail no request")
     func upgrade() async throws {
       try await Cluster.use(starting: false) { cluster in
-        let (backups, saved) = (cluster.folder.path + "/backups", cluster.folder.path + "/saved")
-        let upgrade = try await RollingUpgrade(
-          cluster, from: release, creating: ["--secure"], flags: [2: ["--backup-to", backups]])
-        let writer = try await secure(upgrade)
-        try await upgrade.upgradeAndRollBack(writer: writer)
-
-        // Until the level is raised, the released kvctl reads what both versions have written.
-        #expect(try await cluster.ctl("snapshot", "save", saved).code == 0)
-        let verified = try await cluster.run(upgrade.kvctl, ["snapshot", "verify", saved])
-        #expect(verified.code == 0, "\(verified.errors)")
-        let last = try await cluster.client.put("last", "x").revision
-        try await cluster.converges()
-        try await upgrade.restart(2, as: nil)
-        let restored = try await cluster.run(upgrade.kvctl, ["restore", backups])
-        #expect(restored.output.contains("at revision \(last.number),"), "\(restored.errors)")
-
+        let (upgrade, writer) = try await RollingUpgrade.secureRoundTrip(cluster, from: release)
         try await upgrade.raiseLevel(from: Level(3))
         try await writer.put("u-after", "x")
         let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
         #expect(denied?.code == .permissionDenied)
       }
-    }
-
-    /// Starts the released cluster and enables authentication.
-    /// - Returns: a client of a user who may use the keys of the writers, and no others.
-    private func secure(_ upgrade: RollingUpgrade) async throws -> KeyValueClient {
-      let cluster = upgrade.cluster
-      let authority = Folder.text(cluster.directory(1) + "/tls/authority.pem")
-      let admin = try cluster.encryptedClient()
-      try upgrade.start()
-      try await admin.addRole("app")
-      try await admin.grantPermission(.readAndWrite, on: .prefix("u"), toRole: "app")
-      try await admin.addUser("app", password: "example", roles: ["app"])
-      try await admin.enableAuthentication(rootPassword: "example")
-      cluster.logIn(Cluster.Login(user: "app", password: "example", authority: authority))
-      let writer = cluster.client
-      cluster.logIn(Cluster.Login(user: "root", password: "example", authority: authority))
-      return writer
     }
 
     /// The release's data has one of each object in the snapshot, "early", and one that is only in

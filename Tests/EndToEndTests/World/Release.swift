@@ -10,6 +10,8 @@ struct Release: Sendable {
   static let first = Release(commit: "67a7e5d")
   /// Level 3.
   static let second = Release(commit: "d29a9eb")
+  /// Level 4.
+  static let third = Release(commit: "1b4cc6d")
 
   /// In the folder that QUOIN_RELEASED names; else in `shared/released`, beside the repository.
   var folder: String {

@@ -9,7 +9,7 @@ struct RollingUpgrade {
   let cluster: Cluster
   /// The release's binaries.
   let kvctl: String
-  private let kvnode: String
+  let kvnode: String
   private let flags: [Int: [String]]
 
   /// - Parameters:
