@@ -36,11 +36,7 @@ extension EndToEnd {
         #expect(known.errors.contains("has a leader"), "\(known.errors)")
 
         cluster.killAll()
-        try cluster.start(3)
-        let survivor = cluster.client(at: cluster.endpoint(3))
-        _ = try await eventually("node 3 responds") { try? await survivor.node() }
-        // Without --yes it stops after the summary.
-        let plan = try await cluster.kvctl(promote.dropLast() + ["--user", "root:secret"])
+        let plan = try await cluster.kvctl(promote)
         let line = "node 2 at \(cluster.endpoint(2)) does not respond (Connection refused)"
         #expect(plan.output.contains(line), "\(plan.output)\(plan.errors)")
       }

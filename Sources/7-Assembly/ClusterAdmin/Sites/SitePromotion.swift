@@ -72,7 +72,8 @@ package struct SitePromotion {
     guard survey.inconclusive.isEmpty else {
       throw failure(
         "\(survey.inconclusive.sentence); so the cluster may still have a leader. Stop every node "
-          + "of the lost site. If a survivor requires a login, pass --user")
+          + "of the lost site. If a survivor requires a login, pass --user. If one cannot verify "
+          + "it without a leader, stop the survivors and use kvctl recover")
     }
     guard survivors.contains(own) else {
       throw failure(
