@@ -16,8 +16,7 @@ extension EndToEnd {
       arguments: [
         (shop, "balancer add shop-tls 10.0.0.50:443 --backends 10.0.0.4:81"),
         (shop, "address add 10.0.0.50 --name shop"),
-        (web, "balancer add web 10.0.0.50:80 --backends 10.0.0.4:81"),
-        (web, "address add 10.0.0.50/24 --name db"),
+        ("address add 10.0.0.50 --name web --hook notify", "address add 10.0.0.50/24 --name db"),
         ("address add 10.0.0.50", shop),
       ])
     func rejected(_ first: String, _ second: String) async throws {
@@ -32,13 +31,24 @@ extension EndToEnd {
       }
     }
 
+    @Test("nothing replaces an address that has a unit")
+    func unit() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        try #require(try await run(Self.web, cluster).code == 0)
+        for line in [Self.shop, Self.shop + " --yes", "address add 10.0.0.50 --name db"] {
+          let result = try await run(line, cluster)
+          #expect(result.code == 1 && result.errors.contains("kvctl address rm"), "\(result)")
+        }
+      }
+    }
+
     @Test("the same service is replaced, and so is one that was removed or is only renamed")
     func accepted() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         for line in [
           Self.shop, "balancer add shop 10.0.0.50:443 --backends 10.0.0.5:81",
-          "address rm 10.0.0.50", Self.web, "address add 10.0.0.50 --name www --unit haproxy",
-          "address add 10.0.0.50 --name www", "address add 10.0.0.50 --name shop", Self.shop,
+          "address rm 10.0.0.50", "address add 10.0.0.50 --name www",
+          "address add 10.0.0.50 --name shop", Self.shop,
         ] {
           let result = try await run(line, cluster)
           #expect(result.code == 0, "\(line): \(result.errors)")

@@ -83,22 +83,15 @@ package struct AddressDefinition: Equatable {
   /// What storing `new` over this definition would destroy, such as "the balancer shop". Nil if
   /// `new` redefines the same service, or ends nothing that runs.
   package func serviceDestroyed(by new: AddressDefinition) -> String? {
+    // The server never drops a unit or a group, and its rejection says what to do instead.
+    guard ["unit", "group"].allSatisfy({ self[$0] == nil || new[$0] != nil }) else { return nil }
     let name = self["name"] ?? ""
     // The server names a service after its address by default.
     let isRenamed = name != new["name"] ?? self["address"]
-    let (isBalancer, becomesBalancer) = (members["port"] != nil, new.members["port"] != nil)
+    let (isBalancer, becomesBalancer) = (self["port"] != nil, new["port"] != nil)
     if isBalancer { return isRenamed || !becomesBalancer ? "the balancer \(name)" : nil }
-    let lost = ["unit", "hook", "group"].filter { members[$0] != nil && !new.has($0, of: self) }
-    guard isRenamed && becomesBalancer || (isRenamed || becomesBalancer) && !lost.isEmpty else {
-      return nil
-    }
-    let details = lost.map { "\($0) \(self[$0] ?? "")" }.joined(separator: ", ")
-    return "the service \(name)" + (lost.isEmpty ? "" : " (\(details))")
-  }
-
-  /// The server completes a unit's name.
-  private func has(_ member: String, of old: AddressDefinition) -> Bool {
-    (member == "unit" ? self[member].flatMap(ManagedUnit.fullName) : self[member]) == old[member]
+    let losesHook = self["hook"] != nil && self["hook"] != new["hook"]
+    return isRenamed && (becomesBalancer || losesHook) ? "the service \(name)" : nil
   }
 
   /// Without the members that equal the server's defaults.
