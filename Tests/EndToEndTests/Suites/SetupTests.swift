@@ -12,7 +12,7 @@ extension EndToEnd {
     private func setup(in root: String, beside cluster: Cluster) -> [String] {
       [
         "setup", "--host", cluster.host, "--client-port", "7401", "--peer-port", "7411",
-        "--config", root + "/etc/quoin/node.yaml", "--data", root + "/lib/quoin",
+        "--config", root + "/etc/node.yaml", "--data", root + "/lib/quoin",
       ]
     }
 

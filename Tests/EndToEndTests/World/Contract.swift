@@ -37,6 +37,8 @@ struct Contract {
       let (was, now) = (mark.dropFirst(), new.kind)
       return was == now || was == "NoneType" || now == "NoneType" ? [] : ["\(place) is \(new)"]
     }
+    // A node's version names its commit.
+    if place.hasSuffix(".version"), old.word != nil, new.word != nil { return [] }
     if let members = old.map, new.map != nil {
       return members.flatMap { member in
         let name = member.key.word ?? ""

@@ -52,10 +52,14 @@ struct ContractRun {
   private func command(_ step: Contract.Step) async throws -> [String] {
     let input = "\(cluster.folder.path)/input\(cluster.nextRun())"
     try Folder.write(Array((step.words[2].word ?? "").utf8), to: input)
-    let door = ["--endpoints", cluster.endpoint(node).description]
-    var arguments = step.arguments
-    arguments.insert(contentsOf: door, at: arguments.firstIndex(of: "--") ?? arguments.endIndex)
-    let run = try await cluster.kvctl(arguments, input: input)
+    // A new home directory has none of the developer's contexts.
+    let environment = [
+      "QUOIN_ENDPOINTS=\(cluster.endpoint(node))", "HOME=\(cluster.folder.path)",
+      "XDG_CONFIG_HOME=\(cluster.folder.path)/.config",
+    ]
+    let kvctl = try #require(Programs.found).kvctl
+    let run = try await cluster.run(
+      "/usr/bin/env", environment + [kvctl] + step.arguments, input: input)
     let old = step.answer
     var found = Contract.breaks(old["exit"], .integer(Int64(run.code)), at: "exit status")
     if let document = old["json"] {
