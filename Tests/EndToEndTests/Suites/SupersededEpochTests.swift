@@ -16,7 +16,9 @@ extension EndToEnd {
 
     private func recover(_ cluster: Cluster, _ id: Int) async throws {
       try cluster.kill(id)
-      let run = try await cluster.kvctl(["recover", "apply", cluster.directory(id), "--yes"])
+      let run = try await cluster.kvctl([
+        "recover", "apply", cluster.directory(id), "--yes", "--ignore-running",
+      ])
       try #require(run.code == 0, "\(run.errors)")
       try cluster.start(id)
     }

@@ -125,7 +125,9 @@ package final class WatchSubscription: Subscriber {
     subscription.take()?.cancel()
     synchronize(consistency) { result in
       if case .failure(let cause) = result {
-        guard self.call.waitsForLeader, cause != .notMember else { return self.finish(cause) }
+        guard self.call.waitsForLeader, cause != .notMember, !cause.isSuperseded else {
+          return self.finish(cause)
+        }
         return self.context.schedule(after: Limits.retryDelay, self.subscribe)
       }
       if consistency == .linearizable { self.isSettled = true }
