@@ -99,7 +99,7 @@ class HostDrill:
             chain = "chain input { type filter hook input priority 0; tcp dport 7380 drop; }"
             firewall.communicate(f"table ip drill {{ {chain}; }}\n")
         self._expect_undone(self._n2, f"{join} {_CHANGES}", "was removed")
-        expect(self._n2.must("ls /var/lib/quoin/n2 | xargs echo :"), ": tls\n")
+        expect(self._n2.must("ls /var/lib/quoin/n* | xargs echo :"), ": tls\n")
         with self._n2.in_network("nft", "delete", "table", "ip", "drill") as firewall:
             firewall.wait()
         expect(self._n2.must(join), "is now a voter")
