@@ -37,6 +37,7 @@ struct CoordinationTests {
     #expect(tally.revisionsWatched > 0 && tally.watchesResumed > 0)
     #expect(tally.leasesEnded > 0 && tally.locks > 0)
     #expect(tally.serviceLocks > 0 && tally.sessionUses > 0 && tally.leadersObserved > 0)
+    #expect(tally.leaderBatches > 0)
   }
 
   // Some mutants are killed only in these situations, so the seeds must keep reaching them.
@@ -48,7 +49,6 @@ struct CoordinationTests {
       #expect(report.violation == nil, "\(seed)")
       tally += report.tally
     }
-    #expect(tally.leaderBatches > 0)
     #expect(tally.movesInterrupted > 0)
     #expect(tally.staleReadsWithoutLeader > 0 && tally.staleReads > tally.staleReadsWithoutLeader)
     #expect(tally.changesWithFailedNodes > 0 && tally.demotionsRejected > 0)

@@ -1,7 +1,8 @@
 import BinaryCodec
 import Determinism
-import RaftCore
 import RaftTypes
+
+@testable import RaftCore
 
 /// One node, with a test that plays its disk and its peers by hand.
 struct Lone {

@@ -28,7 +28,9 @@ extension World {
     schedule(
       .applicationRequest(index, attempt: attempt, to: node.place, request), in: clientDelay())
     // Within a few round trips, a hang-up falls between the steps of a request.
-    let longest: TimeSpan = [.milliseconds(20), .milliseconds(300), .seconds(4)].pick(&clientDice)
+    var longest: TimeSpan = [.milliseconds(20), .milliseconds(300), .seconds(4)].pick(&clientDice)
+    // An observer has to stay for several changes of leader.
+    if case .observe = request, clientDice.chance(3, in: 4) { longest = .seconds(4) }
     let timeout = clientDice.span(from: .milliseconds(3), to: longest)
     schedule(
       .hangUp(node.place, connection: applications[index].connection(of: attempt)), in: timeout)
@@ -129,7 +131,7 @@ extension World {
       let observer = ElectionObserver(
         LockQueue(name, scope: .direct), .init(waitsForLeader: waitsForLeader), in: context)
       // Only a client that reads slowly is sent several changes at once.
-      let pause = [.zero, .milliseconds(300), .seconds(1)].pick(&clientDice) as TimeSpan
+      let pause = [.zero, .milliseconds(500), .seconds(1)].pick(&clientDice) as TimeSpan
       observe(name, with: observer, after: nil, maySkip: waitsForLeader, finish) {
         context.schedule(after: pause, $0)
       }

@@ -257,7 +257,9 @@ extension World {
     if hold()?.isRecalled == true, ask(leader, .transferLeadership(to: nil)) {
       tally.movesInterrupted += 1
     }
-    try run(until: now + settings.electionMost * 2)
+    // A host reports the loss of its guard only when its unit has stopped.
+    let stopTimeout = managedService?.options.unit?.stopTimeout ?? .zero
+    try run(until: now + settings.electionMost * 2 + stopTimeout)
     return true
   }
 
@@ -289,8 +291,9 @@ extension World {
       let isThere =
         service.policy != .leader || hold.node == leader?.id || leader.map(isWitness) == true
       // A node that was dismissed keeps what it holds until its time is up.
+      let held = node(hold.node).process?.replica.heldServiceAddresses ?? []
       return isThere && !hold.isRecalled && canServe(hold.node) && holders == [hold.node]
-        && isTogether
+        && isTogether && held.contains(service.address)
     }
   }
 
