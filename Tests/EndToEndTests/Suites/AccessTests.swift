@@ -124,6 +124,7 @@ extension EndToEnd {
 
     /// Those that work before anybody has signed in.
     private static let open: Set<String> = [
+      "GET /v1/cluster/id",
       "GET /livez", "GET /readyz", "GET /livez/{check}", "GET /readyz/{check}", "GET /health",
       "GET /version", "POST /v1/login", "GET /", "GET /dashboard/{file}",
       "POST /v3/{key}",
@@ -133,6 +134,7 @@ extension EndToEnd {
 
     /// Those that every user may have: they show nothing of the keys.
     private static let forUsers: Set<String> = [
+      "GET /v1/cluster/epochs",
       "GET /metrics", "GET /health", "GET /v1/status",
       "GET /v1/cluster", "GET /v1/cluster/leader", "GET /v1/cluster/health",
       "GET /v1/cluster/limits", "GET /v1/cluster/members", "GET /v1/vip", "GET /v1/vip/history",

@@ -23,6 +23,7 @@ extension EndToEnd {
         "users/{name}/revoke", "roles/{name}/forbid", "addresses/{address}/move", "cluster/join",
         "cluster/ca", "cluster/upgrade", "cluster/leader/transfer", "cluster/members/{id}/promote",
         "cluster/members/{id}/demote", "cluster/members/{id}/undrain", "auth/revoke-tokens",
+        "cluster/epochs/dismiss",
       ].map { "POST /v1/\($0)" }
       + [
         "{key}", "watch", "kv/range", "kv/deleterange", "kv/compaction", "lease/revoke",

@@ -89,8 +89,8 @@ extension EndToEnd {
         let body = #"{"TTL":60}"#
         let etcd = try RawConnection(cluster.endpoint(1))
         try etcd.send(
-          "POST /v3/lease/grant HTTP/1.1\r\nHost: localhost\r\nContent-Length: \(body.count)\r\n\r\n"
-            + body)
+          "POST /v3/lease/grant HTTP/1.1\r\nHost: localhost\r\n"
+            + "Content-Length: \(body.count)\r\n\r\n\(body)")
         #expect(try etcd.reply()?.text.contains("superseded") == true)
 
         cluster.killAll()
@@ -154,6 +154,10 @@ extension EndToEnd {
         var configuration = try cluster.encryptedClient().configuration
         (configuration.deadline, configuration.replyTimeout) = (.seconds(120), .seconds(120))
         try await KeyValueClient(configuration).enableAuthentication(rootPassword: "secret")
+        _ = try await eventually("every node has recorded that authentication is enabled") {
+          let names = cluster.ids.map { Folder.names(in: cluster.directory($0)) }
+          return names.allSatisfy { $0.contains("users-sign-in") } ? true : nil
+        }
         // Nodes that crash before they meet the later epoch restart without their users.
         cluster.killAll()
         try await recover(cluster, 2)

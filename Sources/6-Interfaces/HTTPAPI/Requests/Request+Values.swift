@@ -23,7 +23,11 @@ extension Request {
   /// Checks the caller again, for a response that does not come from the replica. It may have
   /// waited for any time behind an earlier request of its connection.
   func denial(on server: HTTPServer) -> ClientError? {
-    guard route !== NodeRoutes.status || credential != .rootCertificate else { return nil }
+    if credential == .rootCertificate,
+      Routes.openToRootCertificate.contains(where: { $0 === route })
+    {
+      return nil
+    }
     return server.services.denial(of: caller, as: route.access, for: route.name)
   }
 
