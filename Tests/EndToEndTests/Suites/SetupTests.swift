@@ -64,13 +64,30 @@ extension EndToEnd {
       }
     }
 
+    @Test("the undo of --reset leaves a directory alone that it did not create")
+    func foreignDirectory() async throws {
+      try await Cluster.use(nodes: 1) { cluster in
+        let root = cluster.folder.path + "/machine"
+        let arguments = setup(in: root, beside: cluster)
+        try #require(try await cluster.kvctl(arguments + ["--plain"]).code == 0)
+        let other = root + "/lib/quoin/n7"
+        for path in [other, other + "/wal"] { try #require(mkdir(path, 0o700) == 0) }
+        try Folder.write([1], to: other + "/wal/1.log")
+        let run = try await cluster.kvctl(
+          arguments + ["--reset", "--join", cluster.endpoint(1).description])
+        #expect(run.code != 0 && Folder.read(other + "/wal/1.log") == [1], "\(run)")
+      }
+    }
+
     @Test("a failed restore leaves nothing behind")
     func restore() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         let (root, saved) = (cluster.folder.path + "/machine", cluster.folder.path + "/saved")
         try #require(try await cluster.ctl("snapshot", "save", saved).code == 0)
         let run = try await cluster.kvctl(
-          setup(in: root, beside: cluster) + ["--restore", saved, "--backup", saved + "/below"])
+          setup(in: root, beside: cluster) + [
+            "--restore", saved, "--ignore-running", "--backup", saved + "/below",
+          ])
         #expect(run.code == 1 && run.errors.contains("the setup was undone"), "\(run)")
         #expect(access(root, F_OK) != 0, "\(contents(of: root).keys)")
       }

@@ -69,17 +69,21 @@ extension MachineSetup {
     guard let existing else { return }
     if try token == nil || existing.folder.authority()?.fingerprint == token?.fingerprint {
       try Dialing.encrypt(asNodeWillIn: existing.data)
-      let status = try await statusWithLeader(of: Dialing.client(member, within: timeout))
+      let client = Dialing.client(member, within: timeout)
+      let status = try await statusWithLeader(of: client)
       let isMember = status.nodes.contains {
         $0.id.number == existing.id && $0.standing != .stranger
       }
       guard existing.cluster != status.cluster || !isMember else { return }
       let (own, target) = (existing.cluster, status.cluster)
-      guard own.number != target.number || own.epoch <= target.epoch else {
+      if own.number == target.number, own.epoch > target.epoch,
+        await !Self.isDismissed(own, by: client)
+      {
         throw CommandFailure(
           "this node is in recovery epoch \(own.epoch), which is newer than recovery epoch "
-            + "\(target.epoch) of the node at \(member); use --reset on that machine instead "
-            + "(kvctl setup --join TOKEN --reset); nothing was changed"
+            + "\(target.epoch) of the node at \(member); nothing was changed. To keep "
+            + "this node's data, use --reset on that machine instead. To discard it, as after a "
+            + "drill, first run there: \(own.dismissCommand)"
         )
       }
     }
@@ -98,9 +102,16 @@ extension MachineSetup {
     if let enrollment { try store(enrollment, as: enrollment.node) }
   }
 
+  /// False also if the node cannot say, as an earlier release cannot: the data then stays.
+  private static func isDismissed(_ epoch: ClusterID, by client: KeyValueClient) async -> Bool {
+    let report = try? await client.epochReport()
+    return report?.epochs.contains(EpochReport.Epoch(epoch, .dismissed)) == true
+  }
+
   private func moveAside(_ existing: LocalNode) throws(CommandFailure) {
     let lock = try StoppedNodes.lock(existing.data)
     defer { withExtendedLifetime(lock) {} }
+    let before = try LocalCluster.dataDirectories(directory).filter { $0 != existing.data }
     let aside = "\(directory)/\(ClusterCreation.asidePrefix)n\(existing.id)-\(time(nil))"
     guard rename(existing.data, aside) == 0 else {
       throw CommandFailure(
@@ -108,14 +119,17 @@ extension MachineSetup {
           + "contents elsewhere manually, and repeat the command")
     }
     _ = rename(RootPassword(in: directory).file, RootPassword(in: aside).file)
-    transaction.onUndo { try moveBack(aside, to: existing.data) }
+    transaction.onUndo { try moveBack(aside, to: existing.data, keeping: before) }
     monitor.warn("the old data is in \(aside); it may have writes that the joined cluster lacks")
   }
 
-  private func moveBack(_ aside: String, to data: String) throws(CommandFailure) {
-    // Without data, a node's directory has at most the certificates of this attempt.
+  /// - Parameter others: directories that were there before this attempt.
+  private func moveBack(_ aside: String, to data: String, keeping others: [String])
+    throws(CommandFailure)
+  {
+    // Without data, a new directory has at most the certificates of this attempt.
     for path in try LocalCluster.dataDirectories(directory)
-    where access(path + "/identity", F_OK) != 0 {
+    where !others.contains(path) && access(path + "/identity", F_OK) != 0 {
       try SetupTransaction.emptyNode(path)
       rmdir(path)
     }
