@@ -58,6 +58,18 @@ final class BackupTests {
       membership: Membership(voters: [member]), cluster: cluster, stateHash: store.stateHash)
   }
 
+  @Test("an earlier epoch with newer backups than the latest is noticed, as after a drill")
+  func outlivedEpoch() throws {
+    let drill = ClusterID(0xab, epoch: 2)
+    func earlier(adding name: String) throws -> ClusterID? {
+      _ = try files.create(name)
+      return try BackupReader(files, only: nil).earlierEpoch(outliving: drill)
+    }
+    #expect(try earlier(adding: "10-ab.1-n1-1-5.log") == nil)
+    #expect(try earlier(adding: "20-ab.2-n1-6-9.log") == nil)
+    #expect(try earlier(adding: "30-ab.1-n1-6-7.log") == Self.cluster)
+  }
+
   private var writer: BackupWriter<PosixFileSystem> {
     BackupWriter(files, of: NodeID(1), in: Self.cluster)
   }

@@ -68,6 +68,14 @@ package struct BackupReader<Files: FileSystem> {
     return first...last
   }
 
+  /// An earlier epoch that made backups after the last of `epoch`, as a cluster does after a
+  /// recovery drill. The files cannot show which of the two was kept.
+  package func earlierEpoch(outliving epoch: ClusterID) -> ClusterID? {
+    let files = all.filter { $0.kind != .heartbeat }
+    let last = files.filter { $0.cluster == epoch }.map(\.made).max() ?? .max
+    return files.first { $0.cluster.epoch < epoch.epoch && $0.made > last }?.cluster
+  }
+
   /// The time of the newest heartbeat; nil in a directory that has none.
   package var lastHeartbeat: LogTime? { heartbeats.map(\.time).max() }
 

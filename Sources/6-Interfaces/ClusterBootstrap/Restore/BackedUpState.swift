@@ -40,7 +40,7 @@ package struct BackedUpState: Sendable {
   }
 
   /// What a restore tells an operator whose node has these `backup.to` and `backup.command`. The
-  /// settings were lost with the old machines, and nothing else would show that before the next loss.
+  /// settings were lost with the old machines, and nothing else shows that before the next loss.
   package static func offSiteWarning(directory: String?, command: String?) -> String? {
     guard directory == nil || command == nil else { return nil }
     let keys = directory == nil ? "backup.to and backup.command" : "backup.command"

@@ -33,7 +33,7 @@ package struct BackupDirectory {
   /// The requested state; throws if the backups do not reach its time.
   /// - Parameter overwritesKeys: the state replaces live keys, so its last second must be complete.
   package func state(overwritesKeys: Bool) async throws -> State {
-    let state = try await read()
+    let state = try await read(overwritesKeys: overwritesKeys)
     guard let known = state.completeUntil else { return state }
     let missing = state.missingUntil.map { "the files from that time to \($0.utc) are missing" }
     let epoch = state.hasLaterEpoch ? " of recovery epoch \(state.descriptor.cluster.epoch)" : ""
@@ -59,16 +59,23 @@ package struct BackupDirectory {
     return state
   }
 
-  private func read() async throws -> Reader.State {
+  private func read(overwritesKeys: Bool) async throws -> Reader.State {
     guard try Paths.exists(directory), FileKind.of(directory) == .directory else {
       throw CommandFailure(
         "\(directory) is not a directory; to restore a single snapshot, use kvctl snapshot restore",
         status: .usage)
     }
-    let reader = try await open(try choose())
-    do throws(Reader.Fault) { return try reader.state(at: at, load: load) } catch {
+    let reader = try await open(try choose(maySkip: !overwritesKeys))
+    let state: Reader.State
+    do throws(Reader.Fault) { state = try reader.state(at: at, load: load) } catch {
       throw CommandFailure(sentence(error))
     }
+    let epoch = state.descriptor.cluster
+    guard let earlier = reader.earlierEpoch(outliving: epoch) else { return state }
+    throw CommandFailure(
+      "\(directory) has backups of recovery \(epoch.epochText), and newer ones of recovery "
+        + "\(earlier.epochText), as after a drill. Choose one with --cluster ID.EPOCH, the second "
+        + "part of its file names; nothing was changed")
   }
 
   private var files: PosixFileSystem { PosixFileSystem(root: directory, access: .readOnly) }
@@ -81,7 +88,8 @@ package struct BackupDirectory {
 
   /// The cluster to restore. A cluster that started empty after a data loss, and wrote to the same
   /// directory, must not keep the lost one from being restored.
-  private func choose() throws -> BackupSelector? {
+  /// - Parameter maySkip: false if a wrong guess would overwrite live keys.
+  private func choose(maySkip: Bool) throws -> BackupSelector? {
     let matching = try Reader(files, only: cluster).histories
     guard matching.count > 1 else {
       guard let cluster, matching.isEmpty else { return cluster }
@@ -90,7 +98,7 @@ package struct BackupDirectory {
           + "each file name", status: .usage)
     }
     let readers = try matching.map { (cluster: $0, reader: try Reader(files, only: $0)) }
-    let reasons = readers.map { reasonToSkip($0.reader) }
+    let reasons = readers.map { maySkip ? reasonToSkip($0.reader) : nil }
     guard reasons.count(where: { $0 == nil }) == 1, let chosen = reasons.firstIndex(of: nil) else {
       let list = readers.map { cluster, reader in
         "\(cluster)"
