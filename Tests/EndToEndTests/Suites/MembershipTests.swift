@@ -127,6 +127,18 @@ extension EndToEnd {
       }
     }
 
+    @Test("a site switch finishes although the first of its voters is drained")
+    func switchToDrained() async throws {
+      try await Cluster.use { cluster in
+        let leader = try await cluster.leader()
+        let (drained, fit) = (leader % 3 + 1, (leader + 1) % 3 + 1)
+        try #require(try await cluster.ctl("node", "drain", "\(drained)").code == 0)
+        let run = try await cluster.ctl("site", "switch", "\(drained),\(fit)")
+        #expect(run.code == 0, "\(run.errors)")
+        try await cluster.settles(leader, as: .learner)
+      }
+    }
+
     @Test("a node takes another's place in one step")
     func replace() async throws {
       try await Cluster.use { cluster in

@@ -97,7 +97,7 @@ package enum MembershipPlan {
         let down = try await cluster.status().nodes.filter { !$0.canStore }.map(\.id)
         let next = step(in: try await cluster.members(), down: down)
         guard next != .done else { return }
-        done = try await Self.take(next, in: cluster)
+        done = try await take(next, in: cluster)
       } catch {
         guard error.retryable || error.outcome == .unknown || error.code == .transferFailed else {
           throw error
@@ -117,7 +117,7 @@ package enum MembershipPlan {
     }
   }
 
-  private static func take(
+  private func take(
     _ step: Step, in cluster: KeyValueClient
   ) async throws(ClientError) -> String? {
     switch step {
@@ -125,7 +125,18 @@ package enum MembershipPlan {
       try await cluster.promoteMember(node)
       return "promoting node \(node.number)"
     case .transfer(let node):
-      return "leader is now \(try await cluster.transferLeadership(to: node))"
+      guard case .voters(let wanted) = self else { return nil }
+      for target in [node] + wanted.filter({ $0 != node }) {
+        do { return "leader is now \(try await cluster.transferLeadership(to: target))" } catch {
+          // The leader rejects a target that is unfit to lead, such as a drained one.
+          guard error.code == .badRequest else { throw error }
+        }
+      }
+      // A leader that is demoted hands over to whichever voter remains.
+      guard let leader = try await cluster.members().leader, !wanted.contains(leader) else {
+        return nil
+      }
+      return try await take(.demote(leader), in: cluster)
     case .demote(let node):
       try await cluster.demoteMember(node)
       return "demoting node \(node.number)"
