@@ -14,6 +14,7 @@ enum NodeDirectory {
     let names = [
       "identity", "identity.partial", "ballot", "reserve", "wal", "snapshots", NodeFile.name,
       "kvnode.log", "addresses", "users-sign-in", "founding", "claims", "epochs", "epochs.partial",
+      "shutdown", "shutdown.partial",
     ]
     return isNothing(name) || names.contains(name) || name.hasPrefix("before-epoch-")
   }
