@@ -8,7 +8,7 @@ import Testing
 @testable import ClusterAdmin
 
 @Suite("kvctl never takes two clusters for one")
-struct SupersededEpochTests {
+struct SplitClusterTests {
   private static let old = ClusterID(0xab, epoch: 1)
   private static let new = ClusterID(0xab, epoch: 2).with(epochID: 5)
   private static let sibling = ClusterID(0xab, epoch: 2).with(epochID: 6)

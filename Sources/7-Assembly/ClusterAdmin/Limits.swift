@@ -4,8 +4,8 @@ enum Limits {
   static let copiedBytes = 1 << 20
   /// How long `setup` waits for a new member to catch up, which goes on without it.
   static let joinTimeout: Duration = .seconds(600)
-  /// How long kvctl waits to learn which cluster holds the VIP, as long as a client waits to connect.
-  /// After that it uses this machine's node, which forwards to the leader.
+  /// How long kvctl waits to learn which cluster holds the VIP, as long as a client waits to
+  /// connect. After that it uses this machine's node, which forwards to the leader.
   static let vipCheck: Duration = .milliseconds(500)
   /// A host that accepts no connection for this long is silent. It allows for two lost packets.
   static let probeTimeout: Duration = .milliseconds(3500)

@@ -24,7 +24,7 @@ enum Limits {
   static let rowsOfPreview = 200
   /// Keys of a lease that an import looks up in its source, one request each, to recognise it.
   static let comparedLeaseKeys = 100
-  /// How far an import raises the revision above etcd's at least: 11 days of 10,000 writes a second.
+  /// The least by which an import raises the revision: 11 days of 10,000 writes a second.
   static let revisionGap: UInt64 = 10_000_000_000
   /// Keys that a message names; it counts the rest.
   static let shownKeys = 10

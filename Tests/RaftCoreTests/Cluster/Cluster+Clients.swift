@@ -58,7 +58,7 @@ extension Cluster {
       let index = self[leader].configurations.effectiveIndex
     else { return false }
     return !membership.isJoint && membership.prospects.isEmpty && index <= self[leader].commit
-      && hasCommittedInTerm(leader)
+      && hasCommittedInTerm(leader) && self[leader].role.leadership?.pendingChange == nil
       && membership.members.allSatisfy { id, member in
         servers[id].map { $0.disk.incarnation == member.incarnation } ?? !membership.isVoter(id)
       }

@@ -47,8 +47,7 @@ final class Node: RunningNode {
     ended: EventLoopPromise<NodeEnding>, security: NodeSecurity, log: Logger
   ) throws {
     self.configuration = configuration
-    self.loop = loop
-    self.log = log
+    (self.loop, self.log) = (loop, log)
     self.ended = ended
     self.security = security
     files = disk.files
