@@ -13,7 +13,7 @@ extension EndToEnd {
       return try connection.reply()?.text ?? ""
     }
 
-    /// What node 1 says to each way of asking for its own state, the key `k` at revision 2.
+    /// What node 1 says to each way of asking for its own state, the key `k` at revision 3.
     private static func responses(of cluster: Cluster) async throws -> [String] {
       let node = ["--endpoints", cluster.endpoint(1).description, "--timeout", "3s"]
       let stale = try await cluster.kvctl(["get", "k", "--stale", "-o", "json"] + node)
@@ -33,7 +33,7 @@ extension EndToEnd {
     }
 
     private static func isCurrent(_ response: String) -> Bool {
-      response.contains(#""revision":2"#) || response.contains(#""revision":"2""#)
+      response.contains(#"revision":3"#) || response.contains(#""revision":"3""#)
     }
 
     @Test("alone, it serves everything after a clean stop, and nothing after a crash")
