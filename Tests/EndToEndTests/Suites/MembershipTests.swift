@@ -133,7 +133,7 @@ extension EndToEnd {
         let leader = try await cluster.leader()
         let (drained, fit) = (leader % 3 + 1, (leader + 1) % 3 + 1)
         try #require(try await cluster.ctl("node", "drain", "\(drained)").code == 0)
-        let run = try await cluster.ctl("site", "switch", "\(drained),\(fit)")
+        let run = try await cluster.ctl("site", "switch", "\(drained),\(fit)", "--force")
         #expect(run.code == 0, "\(run.errors)")
         try await cluster.settles(leader, as: .learner)
       }
