@@ -54,7 +54,10 @@ extension RaftNode {
 
   private func hasPassed(_ member: NodeID, _ probe: LivenessProbe) -> Bool {
     guard member != id else { return log.durable >= probe.commit }
-    guard let progress = role.leadership?.progress[member] else { return false }
+    // A member that was met on another disk is not the voter that the configuration names.
+    guard disks[member] == nil, let progress = role.leadership?.progress[member] else {
+      return false
+    }
     return progress.round >= probe.round && progress.match >= probe.commit && !progress.isUnproven
   }
 
