@@ -233,7 +233,7 @@ final class World {
     case .serviceDeed(let place, let life, let deed):
       if guards[place].life == life { try carryOut(deed, by: nodes[place]) }
     case .serviceHappens(let place, let life, let address, let event):
-      if nodes[place].life == life { offer(.service(address, event), to: nodes[place]) }
+      if nodes[place].life == life { report(event, of: address, to: nodes[place]) }
     case .holdReleased(let from, let place, let life, let hold):
       guard nodes[place].life == life else { return }
       offer(.frame(.holdReleased(hold), from: nodes[from].id), to: nodes[place])

@@ -36,6 +36,15 @@ extension World {
       .serviceHappens(node.place, life: node.life, address, event), in: delay + .microseconds(100))
   }
 
+  /// Like `HostedAddress`, a host reports a lost guard only for the hold that it had then, and
+  /// never for a unit that it has started since.
+  func report(_ event: ServiceEvent, of address: IPAddress, to node: SimulatedNode) {
+    if event == .guardGone, address == managedService?.address, !guards[node.place].isUnitStopping {
+      return
+    }
+    offer(.service(address, event), to: node)
+  }
+
   /// Now and then a guard is frozen between its look at the clock and the act.
   func perform(_ deed: ServiceDeed, by node: SimulatedNode) {
     note("\(node.id)", "\(deed.address): \(deed.action)")
