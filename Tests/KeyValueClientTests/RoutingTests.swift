@@ -26,6 +26,24 @@ struct RoutingTests {
     #expect(server.seen.count == 1)
   }
 
+  @Test("a node's report of no quorum is the error, although the last endpoint is down")
+  func noQuorumBeforeRefusal() async throws {
+    let gone = try await ScriptedServer.start { _, _ in .hang }
+    try await gone.stop()
+    let server = try await ScriptedServer.start { _, _ in
+      .error(503, "no_quorum", outcome: "not_applied")
+    }
+    // The list is too long to come round again, so a refused connection is the last attempt.
+    let client = KeyValueClient(
+      ClientConfiguration(
+        endpoints: [server.endpoint] + Array(repeating: gone.endpoint, count: 1000),
+        deadline: .seconds(2), backoff: Backoff(first: .milliseconds(50), most: .milliseconds(50))))
+    let error = await failure { () throws(ClientError) in
+      try await client.put(Sample.key, Sample.value)
+    }
+    #expect(error?.code == .noQuorum && error?.outcome == .notApplied)
+  }
+
   @Test("a leader hint is followed before the list")
   func hint() async throws {
     let leader = try await ScriptedServer.start { _, _ in .ok(#"{"revision":7}"#) }

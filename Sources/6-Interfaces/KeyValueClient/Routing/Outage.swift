@@ -7,6 +7,8 @@ struct Outage: Sendable {
   private let report: (@Sendable (ClientError?) -> Void)?
   private var start: ContinuousClock.Instant?
   private var rejection: (first: ContinuousClock.Instant, latest: AttemptFailure)?
+  /// The latest response of any node, if it says that the cluster as a whole cannot serve.
+  private var clusterFailure: AttemptFailure?
   private var isReported = false
 
   init(_ configuration: ClientConfiguration) {
@@ -26,6 +28,8 @@ struct Outage: Sendable {
     } else if failure.isFromServer {
       // Some node accepts this client, and may serve it soon.
       rejection = nil
+      let concernsCluster = failure.error.code == .noQuorum || failure.error.isSuperseded
+      clusterFailure = concernsCluster ? failure : nil
     }
     if !isReported, now - start >= deadline {
       isReported = true
@@ -34,12 +38,18 @@ struct Outage: Sendable {
     return false
   }
 
-  /// A rejected handshake at one endpoint explains more than that the next one is down.
-  func cause(of failure: AttemptFailure) -> AttemptFailure { rejection?.latest ?? failure }
+  /// A rejected handshake at one endpoint, or its report of a lost quorum, explains more than that
+  /// the next endpoint is down.
+  func cause(of failure: AttemptFailure) -> AttemptFailure {
+    if let rejection { return rejection.latest }
+    let isUnreachable = !failure.isFromServer && failure.error.code == .connectionLost
+    guard isUnreachable, failure.error.outcome == .notApplied else { return failure }
+    return clusterFailure ?? failure
+  }
 
   /// The operation works again.
   mutating func end() {
     if isReported { report?(nil) }
-    (start, rejection, isReported) = (nil, nil, false)
+    (start, rejection, clusterFailure, isReported) = (nil, nil, nil, false)
   }
 }
