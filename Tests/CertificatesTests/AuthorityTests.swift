@@ -1,5 +1,6 @@
 import Crypto
 import Foundation
+import SwiftASN1
 import Testing
 import X509
 
@@ -12,12 +13,12 @@ struct AuthorityTests {
   /// Why a CA with these properties is rejected; nil if it is accepted.
   private func rejection(
     isCA: Bool = true, usage: KeyUsage? = KeyUsage(keyCertSign: true), issuer: String = "own",
-    days: ClosedRange<Double> = -1...1
+    days: ClosedRange<Double> = -1...1, more: [Certificate.Extension] = []
   ) throws -> String? {
     let key = P256.Signing.PrivateKey()
     let constraints: BasicConstraints =
       isCA ? .isCertificateAuthority(maxPathLength: nil) : .notCertificateAuthority
-    var extensions = [try Certificate.Extension(constraints, critical: true)]
+    var extensions = [try Certificate.Extension(constraints, critical: true)] + more
     if let usage { extensions.append(try Certificate.Extension(usage, critical: true)) }
     let certificate = try Certificate(
       version: .v3, serialNumber: .init(), publicKey: .init(key.publicKey),
@@ -37,6 +38,9 @@ struct AuthorityTests {
     #expect(try rejection(usage: nil) == nil)
     #expect(try rejection(isCA: false)?.contains("not a CA") == true)
     #expect(try rejection(usage: KeyUsage(digitalSignature: true))?.contains("key usage") == true)
+    let malformed = Certificate.Extension(
+      oid: .X509ExtensionID.keyUsage, critical: true, value: [0xff])
+    #expect(try rejection(usage: nil, more: [malformed])?.contains("key usage") == true)
     #expect(try rejection(issuer: "root")?.contains("intermediate") == true)
     #expect(try rejection(days: (-2)...(-1))?.contains("expired") == true)
     #expect(try rejection(days: 30...31)?.contains("not valid yet") == true)

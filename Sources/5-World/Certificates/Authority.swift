@@ -89,7 +89,11 @@ package struct Authority: Sendable {
   /// Throws unless nodes and clients would accept the certificates that this CA issues now.
   package func checkCanIssue(at now: Date) throws(CertificateFault) {
     guard certificate.isCA else { throw CertificateFault("it is not a CA certificate") }
-    guard (try? certificate.extensions.keyUsage)?.keyCertSign != false else {
+    let usage: KeyUsage?
+    do { usage = try certificate.extensions.keyUsage } catch {
+      throw CertificateFault("its key usage extension is malformed")
+    }
+    guard usage?.keyCertSign != false else {
       throw CertificateFault("its key usage does not allow signing certificates")
     }
     // BoringSSL accepts only self-issued trust anchors.
