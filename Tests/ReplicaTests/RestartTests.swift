@@ -58,7 +58,7 @@ struct RestartTests {
     trio.start(node)
     let error = staleReadError()
     #expect(error?.code == .noQuorum && error?.retryable == true)
-    #expect(error?.message.contains("did not stop cleanly") == true)
+    #expect(error?.message.contains("no record of a clean stop") == true)
     #expect(trio[node].replica.isRewound)
     let waiting = trio.call(node, .get("key", .stale))
     trio.heal()

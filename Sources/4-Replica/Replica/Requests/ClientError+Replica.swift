@@ -33,8 +33,9 @@ extension ClientError {
   )
   static let rewoundWithoutLeader = transient(
     .noQuorum,
-    "this node did not stop cleanly and has had no leader since, so its state may be older than "
-      + "what it served before; use another node, or start a majority of the voters")
+    "this node has no record of a clean stop and has had no leader since it started, so its state "
+      + "may be older than what it served before; use another node, or start a majority of the "
+      + "voters")
   static let corruptState = transient(
     .starting, "this node's state is corrupt and is being replaced; use another node")
   static let diskFull = transient(
