@@ -52,14 +52,28 @@ final class Promises: Sendable {
     }
   }
 
+  /// The first status in which a voter may fail, or else the last one. A status does not count a
+  /// voter whose report is late, so a single one proves nothing on a busy machine.
+  private func statusWithReserve() async -> ClusterStatus? {
+    let watch = Stopwatch()
+    while true {
+      let status = try? await client.status()
+      if status?.canLose ?? 0 > 0 || watch.now > Limits.readyLag { return status }
+      try? await Task.sleep(for: .milliseconds(100))
+    }
+  }
+
   /// Lets as many voters fail as the status allows, in the middle of peace: the others must accept
   /// a write.
   /// - Returns: what was wrong with that.
   func tryReserve() async throws(LiveFailure) -> [String] {
-    guard let status = try? await client.status() else { return ["nobody tells the status"] }
+    guard let status = await statusWithReserve() else { return ["nobody tells the status"] }
     let voters = status.nodes.filter { $0.reachable && $0.standing == .voter }.map(\.id)
     let lost = Array(voters.shuffled().prefix(status.canLose))
-    guard !lost.isEmpty else { return ["the status says that no node may fail any more"] }
+    guard !lost.isEmpty else {
+      let nodes = status.nodes.map { "\($0.id) \($0.role) at \($0.lastIndex.number) \($0.remarks)" }
+      return ["the status says that no node may fail any more: " + nodes.joined(separator: ", ")]
+    }
     for id in lost { _ = nodes.kill(id) }
     let patient = nodes.client(
       deadline: .seconds(10),
