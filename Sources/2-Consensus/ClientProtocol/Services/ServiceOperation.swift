@@ -5,8 +5,9 @@ public import RaftTypes
 
 /// What is done to the table of service addresses. Operators define; the leader says who holds.
 public enum ServiceOperation: Hashable, Sendable {
-  /// A new address, or a new definition of one that exists.
-  case define(ServiceAddress)
+  /// A new address, or a new definition of one that exists. Indirect, because its size would
+  /// otherwise be that of every command.
+  indirect case define(ServiceAddress)
   /// It goes as soon as nobody holds it any more.
   case remove(IPAddress)
   /// It goes to that node when that can take it.
