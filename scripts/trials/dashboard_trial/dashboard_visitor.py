@@ -81,8 +81,10 @@ class Visitor(Chromium):
         self.see("#connection", "Live")
 
     def reload(self) -> None:
-        self._value("document.body.replaceChildren()")
+        # The old page keeps running until the new one arrives, so it is marked, not emptied.
+        self._value("window.isOutgoing = true")
         self._order("Page.reload")
+        self._wait("!window.isOutgoing")
 
     def submit_login(self, user: str, password: str) -> None:
         self.fill("#login-user", user)
