@@ -36,6 +36,7 @@ struct SizeLimitTests {
     #expect(try rejection("/v1/users/u/grant", #"{"role":"\#(name)"}"#) == 400)
     let roles = Array(repeating: "r", count: 1000)
     #expect(try rejection("/v1/users", #"{"name":"u","roles":\#(roles)}"#) == 400)
+    #expect(try rejection("/v1/users", #"{"name":"u","roles":[""]}"#) == 400)
   }
 
   @Test("a member's address is limited as a whole, also where zeros pad its port")

@@ -83,6 +83,7 @@ enum RightsRoutes {
       let body = try RightsBody(
         request.body, taking: [.name, .password, .roles], like: #"{"name":"ann","password":"…"}"#)
       let user = try body.text(.name)
+      guard body.roles.allSatisfy(RightsChange.isName) else { throw ClientError(.rights(.badName)) }
       return try request.serve(limits, as: .rightsChanged) {
         $0.addUser(user, password: body[.password], roles: body.roles, request.writeOptions, $1)
       }
