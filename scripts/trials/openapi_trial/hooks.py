@@ -38,6 +38,7 @@ SEMANTIC_ERRORS = [
     r"^a grouped address or a unit can belong|is an address of node \d",
     r"^node \d+ (is|already uses)|revision does not exist yet|support feature level",
     r"^the join token|^the update is not signed|maximum number of members|^the user root ",
+    r"^cannot dismiss recovery epoch|^epoch or epoch_id is out of range",
 ]
 
 

@@ -173,6 +173,7 @@ def cluster(call: Caller) -> None:
     call("listRoutes", headers={"Accept": "text/html"})
     call("getDashboardFile", "page.js")
     call("raiseLevel", body={"level": call("getCluster")["level"]})
+    call("dismissEpoch", body={"epoch": 2, "epoch_id": 77})
     call.remaining_reads()
     call("transferLeadership")
 
