@@ -42,6 +42,29 @@ extension EndToEnd {
       }
     }
 
+    @Test("status reports a split although one side's credential check times out")
+    func credentialTimeout() async throws {
+      try await Cluster.use { cluster in
+        try await cluster.client(
+          at: cluster.endpoint(1), deadline: .seconds(60), replyTimeout: .seconds(60)
+        ).enableAuthentication(rootPassword: "secret")
+        cluster.logIn(Cluster.Login(user: "root", password: "secret"))
+        try await cluster.converges()
+        cluster.killAll()
+        let recovery = try await cluster.kvctl(["recover", "apply", cluster.directory(2), "--yes"])
+        try #require(recovery.code == 0, "\(recovery)")
+        for id in [1, 2] {
+          // Other peer ports keep node 1 from learning that it is superseded.
+          try cluster.start(id, ["--listen-peer", "\(cluster.host):\(7410 + id)"])
+          _ = try await eventually("node \(id) listens") {
+            (try? RawConnection(cluster.endpoint(id))) != nil ? true : nil
+          }
+        }
+        let status = try await cluster.ctl("status")
+        #expect(status.code == 1 && status.errors.contains("the cluster is split"), "\(status)")
+      }
+    }
+
     @Test("a recovery does not drop the entries of a log file that it cannot open")
     func unreadableLog() async throws {
       try await Cluster.use { cluster in

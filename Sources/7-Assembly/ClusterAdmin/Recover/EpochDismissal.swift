@@ -174,9 +174,11 @@ package struct EpochDismissal {
 
   private static func query(_ endpoint: Endpoint, _ timeout: Duration) async -> Response {
     let client = Dialing.client(endpoint, within: timeout)
+    // A running node's credential check can time out too. The two requests run concurrently, so
+    // that a silent host costs one timeout.
+    let identity = client.identifyCluster()
     do throws(ClientError) { return .report(try await client.epochReport()) } catch {
-      guard !error.isSilence else { return .failure(error, cluster: nil) }
-      return .failure(error, cluster: try? await client.identifyCluster().get())
+      return .failure(error, cluster: try? await identity.get())
     }
   }
 
@@ -188,17 +190,21 @@ package struct EpochDismissal {
     }
   }
 
-  private static let offlineAdvice =
-    "if a node cannot verify credentials, stop it and run this command with --data DIR"
+  /// The next step after `error` from a node that is running.
+  private static func advice(after error: ClientError) -> String {
+    guard error.isSuperseded || error.isSilence else { return "" }
+    return "; if a node cannot verify credentials, stop it and run this command with --data DIR"
+  }
 
   /// Why no endpoint has reported.
   private static func failure(
     _ responses: [(endpoint: Endpoint, response: Response)]
   ) -> CommandFailure {
-    for case (let endpoint, .failure(let error, _)) in responses where !error.isSilence {
+    for case (let endpoint, .failure(let error, let cluster)) in responses
+    where cluster != nil || !error.isSilence {
       return CommandFailure(
         "\(endpoint): \(error.message); nothing was changed"
-          + (error.isSuperseded ? "; \(offlineAdvice)" : ""),
+          + advice(after: error),
         status: CommandFailure.Status(error))
     }
     let asked = responses.map(\.endpoint.description).joined(separator: ", ")
@@ -221,9 +227,9 @@ package struct EpochDismissal {
       }
     if let responder, responder != cluster {
       outcome.skipped.append("\(name) is in \(responder.fullName), and was left as it is")
-    } else if case .failure(let error, _)? = response, !error.isSilence {
+    } else if case .failure(let error, _)? = response, responder != nil || !error.isSilence {
       outcome.failed.append(
-        "\(name): \(error.message)" + (error.isSuperseded ? "; \(offlineAdvice)" : ""))
+        "\(name): \(error.message)" + advice(after: error))
     } else {
       outcome.skipped.append("\(name) is unreachable; repeat this command once it runs")
     }

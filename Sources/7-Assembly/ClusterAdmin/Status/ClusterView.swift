@@ -56,6 +56,8 @@ extension ClusterView {
   package static func gather(
     _ endpoints: [Endpoint], timeout: Duration
   ) async throws(CommandFailure) -> ClusterView {
+    // Started first, so that a silent host costs one timeout, not two.
+    let identities = endpoints.map { Dialing.client($0, within: timeout).identifyCluster() }
     let results = await withTaskGroup(of: (Int, Result<Answer, ClientError>).self) { group in
       for (place, endpoint) in endpoints.enumerated() {
         group.addTask { (place, await ask(endpoint, timeout)) }
@@ -65,7 +67,7 @@ extension ClusterView {
       return found.sorted { $0.0 < $1.0 }.map(\.1)
     }
     let answers = results.compactMap { try? $0.get() }
-    let warnings = try await checkIdentities(endpoints, results, timeout)
+    let warnings = try await checkIdentities(endpoints, results, identities)
     guard var view = ClusterView(answers) else {
       for case .failure(let error) in results where error.isSuperseded {
         throw CommandFailure(error.message, status: .unavailable)
@@ -106,23 +108,22 @@ extension ClusterView {
   }
 
   /// Throws if the endpoints belong to several clusters. Those that rejected the request count too:
-  /// after a split, credentials may be valid on one side only.
+  /// after a split, credentials may be valid on one side only, or their check may time out.
   /// - Returns: the warnings.
   private static func checkIdentities(
-    _ endpoints: [Endpoint], _ results: [Result<Answer, ClientError>], _ timeout: Duration
+    _ endpoints: [Endpoint], _ results: [Result<Answer, ClientError>],
+    _ identities: [EventLoopFuture<ClusterID?>]
   ) async throws(CommandFailure) -> [String] {
     var found: [(endpoint: Endpoint, cluster: ClusterID)] = []
     var warnings: [String] = []
-    for (endpoint, result) in zip(endpoints, results) {
+    for (endpoint, (result, identity)) in zip(endpoints, zip(results, identities)) {
       switch result {
       case .success(let answer): found.append((endpoint, answer.status.cluster))
-      // A node with an empty disk belongs to no cluster.
-      case .failure(let error) where error.isSilence || error.code == .starting: break
       case .failure(let error):
-        let probe = Dialing.client(endpoint, within: timeout).identifyCluster()
-        if let cluster = try? await probe.get() {
+        if let cluster = try? await identity.get() {
           found.append((endpoint, cluster))
-        } else {
+        } else if !error.isSilence, error.code != .starting {
+          // A starting node may have an empty disk, and then belongs to no cluster.
           warnings.append("cannot tell which cluster \(endpoint) belongs to: \(error.message)")
         }
       }
