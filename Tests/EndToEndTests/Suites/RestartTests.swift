@@ -36,6 +36,27 @@ extension EndToEnd {
       response.contains(#"revision":3"#) || response.contains(#""revision":"3""#)
     }
 
+    @Test("after a crash, the permissions in its snapshot open only the diagnostic routes")
+    func outdatedPermissions() async throws {
+      try await Cluster.use { cluster in
+        _ = try await cluster.client.takeSnapshot()
+        try await cluster.client(
+          at: cluster.endpoint(1), deadline: .seconds(60), replyTimeout: .seconds(60)
+        ).enableAuthentication(rootPassword: "secret")
+        cluster.killAll()
+        try await Self.startAlone(in: cluster)
+        for (path, status) in [
+          ("/v1/snapshot", 503), ("/v1/cluster/settings", 503), ("/v1/status", 200),
+          ("/v1/vip", 200), ("/v1/vip/history", 200), ("/v1/cluster/limits", 200),
+          ("/v1/cluster/epochs", 200), ("/metrics", 200),
+        ] {
+          let connection = try RawConnection(cluster.endpoint(1))
+          try connection.send("GET \(path) HTTP/1.1\r\nHost: localhost\r\n\r\n")
+          #expect(try connection.reply()?.status == status, "\(path)")
+        }
+      }
+    }
+
     @Test("alone, it serves everything after a clean stop, and nothing after a crash")
     func alone() async throws {
       try await Cluster.use { cluster in

@@ -31,7 +31,8 @@ extension Methods {
     ).readingStateDirectly(),
     Method(
       "/etcdserverpb.Maintenance/Defragment", at: "/maintenance/defragment", for: .root,
-      unary: MaintenanceService.defragment),
+      unary: MaintenanceService.defragment
+    ).readingStateDirectly(),
     Method(
       "/etcdserverpb.Maintenance/Hash", at: "/maintenance/hash", answers: .hashResponse,
       for: .root, unary: MaintenanceService.hash

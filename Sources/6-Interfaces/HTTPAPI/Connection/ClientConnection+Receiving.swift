@@ -259,6 +259,8 @@ extension ClientConnection {
     } else if server.services.requiresAuthentication || request.fields.credential != nil {
       authenticate(request)
     } else {
+      // A rewound node accepts root's certificate whether or not authentication is enabled.
+      if request.route.access == .root { request.credential = certificate }
       carryOut(request)
     }
   }

@@ -28,6 +28,12 @@ extension Request {
     {
       return nil
     }
+    // The unapplied log may delete the caller, or enable authentication in the first place.
+    if server.services.isRewound, route.access != .anonymous, credential != .rootCertificate,
+      !Routes.openWhileRewound.contains(route.name)
+    {
+      return .rewound
+    }
     return server.services.denial(of: caller, as: route.access, for: route.name)
   }
 

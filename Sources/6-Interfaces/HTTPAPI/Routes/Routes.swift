@@ -12,6 +12,13 @@ enum Routes {
   /// Founding and recovery use these on nodes that have no leader, and so may not know the users.
   static let openToRootCertificate = [NodeRoutes.status, EpochRoutes.list, EpochRoutes.dismiss]
 
+  /// Diagnosis and epoch dismissal need these on a restarted node that cannot catch up, so they
+  /// accept the users in its snapshot.
+  static let openWhileRewound: Set = [
+    "GET /v1/status", "GET /v1/vip", "GET /v1/vip/history", "GET /v1/cluster/limits",
+    "GET /v1/cluster/epochs", "GET /metrics",
+  ]
+
   private static let keyPrefix: StaticString = "/v1/kv/"
 
   /// The route of a request, and what its path names, still percent-encoded.
