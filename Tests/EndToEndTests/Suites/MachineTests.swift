@@ -87,6 +87,26 @@ extension EndToEnd {
       }
     }
 
+    @Test("one of two voters changes its peer address only after a demotion")
+    func movedOneOfTwoVoters() async throws {
+      try await Cluster.use { cluster in
+        try #require(try await cluster.ctl("member", "demote", "3").code == 0)
+        try await cluster.settles(3, as: .learner)
+        func move(_ id: Int, to peer: Endpoint) async throws -> Cluster.Run {
+          try await cluster.ctl(
+            "member", "address", "\(id)", "--peer", "\(peer)", "--client",
+            "\(cluster.host):\(7500 + id)")
+        }
+        for id in [1, 2] {
+          let typo = try await move(id, to: cluster.peer(9))
+          try #require(typo.code != 0 && typo.errors.contains("recover address"), "\(typo)")
+        }
+        #expect(try await move(2, to: cluster.peer(2)).code == 0)
+        #expect(try await move(3, to: cluster.peer(9)).code == 0)
+        try await cluster.client.put("a", "1")
+      }
+    }
+
     @Test("all machines have other addresses: plan says it, one command a machine mends it")
     func allMoved() async throws {
       try await Cluster.use { cluster in

@@ -105,6 +105,24 @@ struct Call: Sendable {
         leader: error.leader))
   }
 
+  /// Rejects an operator's move of a voter that every quorum needs: after a typo, no leader could
+  /// undo it. If the other voters can form a quorum, the core checks that they are live. A sole
+  /// voter needs no peer, and the cluster itself records only addresses that have elected a leader.
+  func moveRejection(_ node: inout ReplicaState) -> ClientError? {
+    // The API moves one member per request.
+    guard case .changeMembership(.move(let moves)) = call.request, call.caller != .cluster,
+      moves.count == 1, let move = moves.first,
+      let membership = node.core.membership, !membership.isJoint, membership.isVoter(move.id),
+      membership.members[move.id]?.peerAddress != move.peerAddress
+    else { return nil }
+    let unmoved = membership.voters.count - 1
+    guard unmoved > 0, unmoved < Quorum.size(of: membership.voters.count) else { return nil }
+    return .badRequest(
+      "the cluster has no quorum without node \(move.id.number), so a wrong peer address could not "
+        + "be undone; nothing was changed. Run `kvctl member demote \(move.id.number)` first and "
+        + "promote it after the move, or stop the nodes and use `kvctl recover address`")
+  }
+
   // MARK: Authorization
 
   /// Authorizes what this node carries out by itself. A read is authorized when it is served, a

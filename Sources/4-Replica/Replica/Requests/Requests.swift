@@ -100,6 +100,7 @@ struct Requests: Sendable {
     case .transferLeadership(let target) where node.core.isLeader:
       transfer(ticket, to: target, since: node.now, &node)
     case .changeMembership(let change) where node.core.isLeader:
+      if let error = call.moveRejection(&node) { return fail(ticket, error, &node) }
       calls.move(ticket, to: .offered)
       node.queue.inputs.append(.changeMembership(change, ticket))
     case .raiseLevel(let level) where node.core.isLeader:
