@@ -18,6 +18,7 @@ extension EndToEnd {
         (shop, "address add 10.0.0.50 --name shop"),
         ("address add 10.0.0.50 --name web --hook notify", "address add 10.0.0.50/24 --name db"),
         ("address add 10.0.0.50", shop),
+        ("address add 10.0.0.50 --name db --nodes 1", "address add 10.0.0.50 --name web"),
       ])
     func rejected(_ first: String, _ second: String) async throws {
       try await Cluster.use(nodes: 1) { cluster in

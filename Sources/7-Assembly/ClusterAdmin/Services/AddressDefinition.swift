@@ -91,7 +91,13 @@ package struct AddressDefinition: Equatable {
     let (isBalancer, becomesBalancer) = (self["port"] != nil, new["port"] != nil)
     if isBalancer { return isRenamed || !becomesBalancer ? "the balancer \(name)" : nil }
     let losesHook = self["hook"] != nil && self["hook"] != new["hook"]
-    return isRenamed && (becomesBalancer || losesHook) ? "the service \(name)" : nil
+    let losesSettings =
+      name != self["address"]
+      && withoutDefaults().members.contains {
+        !["name", "address"].contains($0.key) && $0.value != new.members[$0.key]
+      }
+    return isRenamed && (becomesBalancer || losesHook || losesSettings)
+      ? "the service \(name)" : nil
   }
 
   /// Without the members that equal the server's defaults.
