@@ -48,7 +48,8 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         for line in [
           Self.shop, "balancer add shop 10.0.0.50:443 --backends 10.0.0.5:81",
-          "address rm 10.0.0.50", "address add 10.0.0.50 --name www",
+          "address rm 10.0.0.50", "address add 10.0.0.50 --nodes 1",
+          "address add 10.0.0.50 --name www",
           "address add 10.0.0.50 --name shop", Self.shop,
         ] {
           let result = try await run(line, cluster)

@@ -85,8 +85,8 @@ package struct AddressDefinition: Equatable {
   package func serviceDestroyed(by new: AddressDefinition) -> String? {
     // The server never drops a unit or a group, and its rejection says what to do instead.
     guard ["unit", "group"].allSatisfy({ self[$0] == nil || new[$0] != nil }) else { return nil }
-    let name = self["name"] ?? ""
     // The server names a service after its address by default.
+    let name = self["name"] ?? self["address"] ?? ""
     let isRenamed = name != new["name"] ?? self["address"]
     let (isBalancer, becomesBalancer) = (self["port"] != nil, new["port"] != nil)
     if isBalancer { return isRenamed || !becomesBalancer ? "the balancer \(name)" : nil }
