@@ -13,6 +13,7 @@ package struct BackupReader<Files: FileSystem> {
   package struct State {
     package fileprivate(set) var store: Store
     fileprivate var position: LogPosition
+    fileprivate var membership: Membership
     fileprivate let base: SnapshotDescriptor
     /// What was written after this time, if anything, is unknown. Nil if the state is known to be
     /// that of the requested second.
@@ -25,7 +26,7 @@ package struct BackupReader<Files: FileSystem> {
     /// For a snapshot of it.
     package var descriptor: SnapshotDescriptor {
       SnapshotDescriptor(
-        position: position, logTime: store.appliedTime, membership: base.membership,
+        position: position, logTime: store.appliedTime, membership: membership,
         cluster: base.cluster, stateHash: store.stateHash)
     }
   }
@@ -76,6 +77,23 @@ package struct BackupReader<Files: FileSystem> {
     return files.first { $0.cluster.epoch < epoch.epoch && $0.made > last }?.cluster
   }
 
+  /// The last known membership of each epoch of `cluster`. It is read from file headers, so that a
+  /// gap in the log hides no member.
+  package func newestMemberships(of cluster: ClusterID) -> [Membership] {
+    var heads = heartbeats.map(\.state)
+    for file in all.sorted(by: { $0.entries.upperBound > $1.entries.upperBound }) {
+      let isCovered = heads.contains {
+        $0.cluster == file.cluster && $0.position.index.number >= file.entries.upperBound
+      }
+      guard !isCovered, let reader = try? SnapshotReader(files, path: file.name) else { continue }
+      heads.append(reader.descriptor)
+    }
+    return heads.filter { head in
+      head.cluster.number == cluster.number
+        && !heads.contains { $0.cluster == head.cluster && $0.position.index > head.position.index }
+    }.map(\.membership)
+  }
+
   /// The time of the newest heartbeat; nil in a directory that has none.
   package var lastHeartbeat: LogTime? { heartbeats.map(\.time).max() }
 
@@ -100,8 +118,9 @@ package struct BackupReader<Files: FileSystem> {
       if !hasIntact, file.made <= end.milliseconds / 1000 { throw .damaged(file: file.name) }
     }
     for (name, head) in earlier.reversed() where head.cluster == best.head.cluster {
-      guard var state = load(name).map({ State(store: $0, position: head.position, base: head) })
-      else { continue }
+      guard let store = load(name) else { continue }
+      var state = State(
+        store: store, position: head.position, membership: head.membership, base: head)
       if try replay(&state, until: end) { return state }
       let (index, hash) = (state.position.index, state.store.stateHash)
       let heartbeats = self.heartbeats.filter { $0.state.cluster == head.cluster }
@@ -165,6 +184,7 @@ package struct BackupReader<Files: FileSystem> {
         if wanted == nil, entry.logTime > end { wanted = state }
         _ = state.store.apply(entry)
         state.position = entry.position
+        if case .membership(let membership) = entry.payload { state.membership = membership }
       }
       guard state.store.stateHash == head.stateHash else { throw .damaged(file: file.name) }
       if let wanted {

@@ -72,6 +72,12 @@ package struct LocalCluster: Sendable {
     return own + moved.filter { !own.contains($0) }
   }
 
+  /// Whether a node's directory has more than certificates and leftovers. Data without a readable
+  /// identity counts too.
+  package static func hasData(_ path: String) throws(CommandFailure) -> Bool {
+    try !names(in: path).allSatisfy(NodeDirectory.isNothing)
+  }
+
   /// Every DIR/n<number>, whatever is in it; none when DIR does not exist.
   static func nodeDirectories(_ directory: String) throws(CommandFailure) -> [String] {
     try names(in: directory).filter { name in

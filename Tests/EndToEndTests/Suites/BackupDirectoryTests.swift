@@ -36,6 +36,49 @@ extension EndToEnd {
       return String(decoding: buffer[..<length].map { UInt8($0) }, as: UTF8.self)
     }
 
+    @Test("a restore probes members that joined after the snapshot or the requested time")
+    func laterMember() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let (backups, root) = (try await start(cluster), cluster.folder.path)
+        let before = time(nil)
+        try await wait(untilSecond: before + 1)
+        try await cluster.startEmpty(2)
+        try #require(try await cluster.add(2, "--learner").code == 0)
+        #expect(try await cluster.stop(1) == .exit(0))
+        _ = try await cluster.kvctl(["restore", backups, "--file", root + "/saved"])
+        // Under systemd, setup would install a service on this machine.
+        guard access("/run/systemd/system", F_OK) != 0 else { return }
+        for source in [[backups], [backups, "--at", text(before)], [root + "/saved"]] {
+          let run = try await cluster.kvctl(
+            [
+              "setup", "--plain", "--host", cluster.host, "--networks", "none", "--config",
+              root + "/new.yaml", "--data", root + "/new", "--restore",
+            ] + source)
+          #expect(run.code == 1 && run.errors.contains("node 2 at"), "\(run)")
+        }
+      }
+    }
+
+    @Test(
+      "a cluster without keys is not skipped if it has other state",
+      arguments: [
+        ["address", "add", "192.0.2.50", "--name", "web"], ["role", "add", "reader"],
+        ["user", "add", "alice", "--no-password"],
+      ])
+    func withoutKeys(_ command: [String]) async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let backups = try await start(cluster)
+        let added = try await cluster.kvctl(command + cluster.connection)
+        #expect(try await cluster.stop(1) == .exit(0))
+        Folder.remove(cluster.data)
+        _ = try await start(cluster)
+        try await cluster.client.put("a", "1")
+        #expect(try await cluster.stop(1) == .exit(0))
+        let run = try await cluster.kvctl(["restore", backups])
+        #expect(run.code == 1 && run.errors.contains("several clusters"), "\(added) \(run)")
+      }
+    }
+
     @Test("a clean stop copies the last entries, though the command hangs and then fails once")
     func lastCopy() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in

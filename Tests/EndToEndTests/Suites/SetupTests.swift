@@ -79,6 +79,30 @@ extension EndToEnd {
       }
     }
 
+    @Test("--reset rejects a directory with several nodes before it redeems the token")
+    func resetBesideOtherNodes() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
+        try cluster.start(1)
+        try await cluster.encryptedClient().put("a", "1")
+        let made = try await cluster.kvctl(["member", "token", "--data", cluster.data])
+        let token = try #require(made.output.split(whereSeparator: \.isWhitespace).last)
+        let root = cluster.folder.path + "/machine"
+        let arguments = setup(in: root, beside: cluster)
+        try #require(try await cluster.kvctl(arguments + ["--plain"]).code == 0)
+        // The token is for node 2: its directory would be written to, and the other removed.
+        for other in ["n2", "n3"].map({ "\(root)/lib/quoin/\($0)" }) {
+          for path in [other, other + "/wal"] { try #require(mkdir(path, 0o700) == 0) }
+          try Folder.write([1], to: other + "/wal/1.log")
+        }
+        let before = contents(of: root)
+        let run = try await cluster.kvctl(arguments + ["--reset", "--join", String(token)])
+        #expect(run.code == 1 && run.errors.contains("the token was not used"), "\(run)")
+        let isUnchanged = contents(of: root) == before
+        #expect(isUnchanged)
+      }
+    }
+
     @Test("a failed restore leaves nothing behind")
     func restore() async throws {
       try await Cluster.use(nodes: 1) { cluster in

@@ -10,6 +10,8 @@ package import WriteAheadLog
 package struct BackedUpState: Sendable {
   package let store: Store
   package let descriptor: SnapshotDescriptor
+  /// Where the original cluster may still run: this state's members and the newest in the backups.
+  package let knownMembers: [MemberPlace]
 
   /// - Parameters:
   ///   - time: nil for the newest state.
@@ -19,9 +21,11 @@ package struct BackedUpState: Sendable {
     monitor: any ProgressMonitor
   ) async throws {
     if FileKind.of(path) == .directory {
-      let state = try await BackupDirectory(path, at: time, cluster: cluster, monitor: monitor)
-        .state(overwritesKeys: false)
+      let directory = BackupDirectory(path, at: time, cluster: cluster, monitor: monitor)
+      let state = try await directory.state(overwritesKeys: false)
       (store, descriptor) = (state.store, state.descriptor)
+      let newest = try directory.newestMemberships(of: descriptor.cluster)
+      knownMembers = (newest + [descriptor.membership]).flatMap { $0.members.values.map(\.place) }
       return
     }
     let source = try SnapshotSource(path, monitor: monitor)
@@ -37,6 +41,7 @@ package struct BackedUpState: Sendable {
     do throws(LogFault) { (store, descriptor) = (try source.load(), source.descriptor) } catch {
       throw SnapshotSource.failure(error, path)
     }
+    knownMembers = descriptor.membership.members.values.map(\.place)
   }
 
   /// What a restore tells an operator whose node has these `backup.to` and `backup.command`. The

@@ -1,5 +1,7 @@
 package import AdminSupport
 package import Backups
+internal import ClientProtocol
+internal import Determinism
 internal import Glibc
 internal import KeyValueStore
 package import PosixStorage
@@ -57,6 +59,11 @@ package struct BackupDirectory {
     }
     monitor.warn("\(end): later writes are not included")
     return state
+  }
+
+  /// The last known membership of each epoch of `cluster`, whichever time or epoch is restored.
+  func newestMemberships(of cluster: ClusterID) throws -> [Membership] {
+    try Reader(files).newestMemberships(of: cluster)
   }
 
   private func read(overwritesKeys: Bool) async throws -> Reader.State {
@@ -121,7 +128,7 @@ package struct BackupDirectory {
   private func reasonToSkip(_ reader: Reader) -> String? {
     do throws(Reader.Fault) {
       let state = try reader.state(at: at, load: load)
-      let isUnused = state.store.revision == Store().revision && state.missingUntil == nil
+      let isUnused = state.store.isUnused && state.missingUntil == nil
       return isUnused && !state.hasLaterEpoch ? "had never stored a key" : nil
     } catch {
       guard case .tooEarly(let oldest) = error else { return nil }
@@ -168,6 +175,16 @@ package struct BackupDirectory {
       another time
       """
     }
+  }
+}
+
+extension Store {
+  /// Root does not count, because a secure cluster is created with it.
+  fileprivate var isUnused: Bool {
+    let accounts = rights(for: .cluster)
+    let names = accounts.users.map(\.name) + accounts.roles.map(\.name)
+    return revision == Store().revision && services.entries.isEmpty
+      && names.allSatisfy { $0 == RightsChange.root }
   }
 }
 

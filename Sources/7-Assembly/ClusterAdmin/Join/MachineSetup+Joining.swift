@@ -87,6 +87,12 @@ extension MachineSetup {
         )
       }
     }
+    if let other = try directoryWithData(except: existing.data) {
+      throw CommandFailure(
+        "both \(existing.data) and \(other) contain data, and --reset moves only one node aside; "
+          + "move the other nodes' directories away, or choose another --data; nothing was changed"
+          + (token == nil ? "" : ", and the token was not used"))
+    }
     if !ServiceManager.isPresent { try StoppedNodes.checkIsIdle(existing.data) }
     // First, so that a token that is used up changes nothing.
     var enrollment: Enrollment?
@@ -148,11 +154,20 @@ extension MachineSetup {
     membership.members.first { $0.peerAddress == "\(peer)" }?.id.number
   }
 
+  private func directoryWithData(except own: String? = nil) throws -> String? {
+    try LocalCluster.dataDirectories(directory).first { try $0 != own && LocalCluster.hasData($0) }
+  }
+
   private func store(_ enrollment: Enrollment, as id: UInt64) throws {
+    // Data may have appeared while the token was being redeemed.
+    if let occupied = try directoryWithData() {
+      throw CommandFailure(
+        "\(occupied) contains data; move it away or choose another --data, and repeat the command")
+    }
     let path = "\(directory)/n\(id)"
     try enrollment.write(for: file(id), in: path)
     Dialing.encrypt(try ClientCertificates(of: CertificateFolder(in: path), at: .now))
-    // They hold certificates of earlier attempts and no data: `checkMachine` has made sure.
+    // They hold at most the certificates of earlier attempts.
     for other in try LocalCluster.dataDirectories(directory) where other != path {
       try DirectoryRemoval.removeNode(other)
     }

@@ -236,7 +236,7 @@ struct SetupCommand: AsyncParsableCommand {
     let advice =
       "restoring beside a running member would split the cluster: stop the old nodes, or pass "
       + "--ignore-running if this is a drill or that is not a member"
-    try await MemberSurvey(probing: source.descriptor.membership).requireStopped(
+    try await MemberSurvey(probing: source.knownMembers).requireStopped(
       in: { $0.number == source.descriptor.cluster.number }, advice: ignoreRunning ? nil : advice,
       monitor: TerminalMonitor())
     return try Restoration(
