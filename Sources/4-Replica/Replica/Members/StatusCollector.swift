@@ -119,7 +119,7 @@ struct StatusCollector: Sendable {
     if node.hasSnapshotFailed { status.remarks.append(NodeStatus.snapshotFailedRemark) }
     status.makesBackups = node.settings.makesBackups
     if node.memoryIsShort { status.remarks.append(NodeStatus.memoryFullRemark) }
-    if let backupFault { status.remarks.append("cannot make backups: \(backupFault.prefix(200))") }
+    if let backupFault { status.remarks.append("has a backup problem: \(backupFault.prefix(200))") }
     if node.store.services.drained.contains(id) {
       status.remarks.append(
         "is drained; to return it to service, run kvctl node undrain \(id.number)")
