@@ -41,6 +41,7 @@ package struct MemberArrival {
     _ client: KeyValueClient, until end: ContinuousClock.Instant
   ) async throws(CommandFailure) {
     defer { monitor.clear() }
+    var warnAt = goal == .voter ? ContinuousClock.now + .seconds(5) : nil
     while true {
       // A cluster between two leaders answers again soon.
       if let membership = try? await client.members() {
@@ -48,6 +49,13 @@ package struct MemberArrival {
         case .arrived: return
         case .left: throw Self.departure(of: node)
         case .underWay(let lag): show(lag)
+        }
+      }
+      if let due = warnAt, due < .now, let status = try? await client.status() {
+        warnAt = .now + .seconds(5)
+        if status.nodes.contains(where: { $0.id == node && !$0.reachable }) {
+          monitor.warn("node \(node.number) is unreachable; it must catch up to become a voter")
+          warnAt = nil
         }
       }
       guard !monitor.isInterrupted, ContinuousClock.now < end else {
