@@ -69,6 +69,16 @@ extension EndToEnd {
       }
     }
 
+    @Test("--prune rejects a source that has never stored a key")
+    func pruneFromUnusedSource() async throws {
+      try await Migration.use { migration in
+        try await migration.target.client.put("kept", "v")
+        let run = try await migration.target.kvctl(migration.arguments + ["--prune"])
+        #expect(run.code == 2 && run.errors.contains("never stored a key"), "\(run.errors)")
+        #expect(try await migration.target.everything("") == ["kept": "v"])
+      }
+    }
+
     @Test("a short lease that is granted while following is renewed in time")
     func shortLease() async throws {
       try await Migration.use { migration in

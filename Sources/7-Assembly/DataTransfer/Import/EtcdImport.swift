@@ -50,6 +50,15 @@ package struct EtcdImport: Sendable {
       throw CommandFailure(
         "etcd at \(endpoint) rejected the request to read all keys. \(advice)", status: .usage)
     }
+    // An etcd that nobody has written to is the wrong one, or has lost its data.
+    if prunes, newest <= 1 {
+      var keys = client.range(RangeQuery(range: .all)).makeAsyncIterator()
+      guard try await keys.next() == nil else {
+        throw CommandFailure(
+          "etcd at \(endpoint) has never stored a key, so --prune would delete every key in this "
+            + "cluster; check --from-etcd; nothing was changed", status: .usage)
+      }
+    }
     let keepsOrigins = try await client.status().level >= Level(4)
     writer = ImportWriter(
       client: client, leases: LeaseMirror(source, client, replacesConflicts: prunes),
@@ -100,6 +109,10 @@ package struct EtcdImport: Sendable {
       throw CommandFailure(
         "the copy is incomplete: a compaction discarded history that the import had yet to read "
           + "(\(error.message)); repeat the import, which skips the keys that are up to date")
+    } catch let error as ClientError where [.connectionLost, .timeout].contains(error.code) {
+      throw CommandFailure(
+        "the copy is not verified (\(error.message)); repeat the import when both etcd and this "
+          + "cluster respond", status: CommandFailure.Status(error))
     }
     guard following else { return }
     try report(
