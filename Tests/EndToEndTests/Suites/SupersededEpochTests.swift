@@ -96,6 +96,9 @@ extension EndToEnd {
         cluster.killAll()
         try cluster.start(1)
         try await waitUntilSuperseded(cluster, 1)
+        let mistyped = try await ctl(
+          cluster, on: [1], "recover", "dismiss", "2", "--id", "1", "--timeout", "1s")
+        #expect(mistyped.code == 2 && mistyped.errors.contains("no node has seen ID 1;"))
         let online = try await ctl(cluster, on: [1], "recover", "dismiss", "2", "--timeout", "1s")
         #expect(online.code == 0 && online.output.hasSuffix("on n1\n"), "\(online.errors)")
         #expect(online.errors.contains("node 3 at \(cluster.endpoint(3)) is unreachable"))

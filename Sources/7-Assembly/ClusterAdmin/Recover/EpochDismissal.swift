@@ -126,6 +126,14 @@ package struct EpochDismissal {
         "no node that was reached has seen recovery epoch \(number); see kvctl status, or "
           + "specify the epoch's ID with --id")
     }
+    // Dismissing a mistyped ID would report success and leave the cluster stopped.
+    if !known.contains(where: { $0.cluster.epochID == chosen }),
+      let actual = open.first(where: { $0.state == .superseding })
+    {
+      throw Self.usage(
+        "no node has seen ID \(chosen); they are superseded by recovery "
+          + actual.cluster.epochText)
+    }
     let clusters = Set(nodes.map(\.cluster)).filter {
       $0.epoch < number || $0.epoch == number && $0.epochID != chosen
     }

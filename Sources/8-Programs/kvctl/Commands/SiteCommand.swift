@@ -54,7 +54,8 @@ struct SiteCommand: AsyncParsableCommand {
       discussion: """
         Run this as root on one surviving node, while all surviving nodes are running. The lost \
         site must be stopped and stay stopped. Quoin does not fence it, so restarting it would \
-        cause a split brain. The command fails if one of its nodes responds in any way.
+        cause a split brain. The command fails if one of its nodes responds in any way. Without \
+        systemd, stop the local node first.
 
         The command compares the survivors' Raft logs and shows the time of the last write that \
         is kept. It then makes this node the only voter, and prints the command with which the \
@@ -80,7 +81,7 @@ struct SiteCommand: AsyncParsableCommand {
       guard let node = local.first(where: { named.contains(NodeID($0.id)) }) ?? local.first else {
         throw CommandFailure(
           "no node data in \(place.ofMember); run this on a surviving machine, or specify "
-            + "the data directory with --data", status: .usage)
+            + "the parent of the data directory with --data", status: .usage)
       }
       // With TLS, the node's CA makes this process root.
       try Dialing.encrypt(asNodeWillIn: node.data)
