@@ -78,7 +78,14 @@ extension MemberSurvey {
       return .unknown("its address is not host:port")
     }
     let client = Dialing.client(endpoint, within: Limits.probeTimeout)
-    return await client.probe(client.configuration.endpoints[0], peer: Endpoint(member.peerAddress))
+    let (target, peer) = (client.configuration.endpoints[0], Endpoint(member.peerAddress))
+    let retryTime = ContinuousClock.now + .seconds(1)
+    let first = await client.probe(target, peer: peer)
+    // A starting node accepts connections before it can report its cluster.
+    guard case .alive = first, .now < retryTime else { return first }
+    try? await Task.sleep(until: retryTime)
+    guard case .node(let node) = await client.probe(target, peer: peer) else { return first }
+    return .node(node)
   }
 }
 
