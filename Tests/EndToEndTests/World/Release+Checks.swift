@@ -13,6 +13,10 @@ extension Release {
       ])
       try #require(made.code == 0, "\(made.errors)")
       for id in cluster.ids { try cluster.start(id) }
+      // Two nodes elect a leader, but the contract was recorded with all three.
+      _ = try await eventually("every voter is in sync") {
+        try await cluster.client.status().canLose == 1 ? true : nil
+      }
       var run = ContractRun(cluster: cluster, node: Int(try await cluster.leader()))
       for step in contract.steps {
         let breaks = try await run.breaks(step)
