@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# How the scripts build: docs/decisions/0008-one-build.md. Sourced by house.sh, never run.
+# How the scripts build: docs/decisions/0008-one-build.md. Sourced by common.sh, never run.
 #
 # SwiftPM works in a directory that all of a user's checkouts share, so the dependencies are compiled
 # once. The results are copied into the checkout, where a build of another one cannot change them.
-# shellcheck disable=SC2154 # house.sh sets root
+# shellcheck disable=SC2154 # common.sh sets root
 
 # Chooses the build that the functions below make, and sets `programs` to where its results go.
 select_build() {

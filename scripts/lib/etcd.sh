@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The etcd that Quoin is compared with. Sourced after house.sh, never run.
+# The etcd that Quoin is compared with. Sourced after common.sh, never run.
 
 # Newest first: Debian testing, then stable. Their binaries also run on Debian 12.
 etcd_suites=(forky trixie)
@@ -37,7 +37,7 @@ unpack_etcd() (
 # Prints the directory that holds etcd, etcdctl and etcdutl, and downloads them on first use.
 # Delete .build/etcd to get a newer version.
 fetch_etcd() {
-  local cache=${root:?source house.sh first}/.build/etcd suite state
+  local cache=${root:?source common.sh first}/.build/etcd suite state
   for suite in "${etcd_suites[@]}"; do
     [[ ! -x $cache/bin/etcd ]] || break
     say "Fetching etcd from Debian $suite" >&2
@@ -66,7 +66,7 @@ run_with_etcd() {
   fi
   if [[ " $* " != *" --programs"[\ =]* ]]; then
     build_programs kvctl kvnode
-    set -- --programs "${programs:?source house.sh first}" "$@"
+    set -- --programs "${programs:?source common.sh first}" "$@"
   fi
   exec python3 -B "$script" "$@"
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A throwaway cluster with TLS and authentication. Sourced after house.sh, never run.
+# A throwaway cluster with TLS and authentication. Sourced after common.sh, never run.
 
 # Installs the PyPI packages $2… into the virtual environment $1, unless they are there already.
 prepare_python() {

@@ -17,11 +17,10 @@ public struct MutatedPackage: Sendable {
     self.folder = folder
   }
 
-  /// Builds the simulator with its mutants, from layers 0 to 4.
+  /// Builds the simulator with its mutants.
   /// - Returns: the program that runs seeds.
   public func buildSimulator() throws(MutantError) -> String {
-    let layers = ["0-Ground", "1-Vocabulary", "2-Consensus", "3-Parts", "4-Replica"]
-    try copy(layers.map { "Sources/" + $0 } + ["Jepsen-style/Sources"], tested: false)
+    try copy(["Sources", "Jepsen-style/Sources"], tested: false)
     try build([
       "QUOIN_EXECUTABLES=\(Self.host)", "swift", "build", "-c", "release", "-debug-info-format",
       "none", "--product", Self.host, "--package-path", folder,

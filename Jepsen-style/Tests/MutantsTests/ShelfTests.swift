@@ -20,12 +20,15 @@ struct ShelfTests {
     }
   }
 
-  @Test("those for the simulator are in the layers that it runs")
-  func many() throws {
+  @Test("the simulator's mutants change only deterministic modules")
+  func simulatorMutants() throws {
     let mutants = try MutantShelf(root: Self.root).mutants
-    let floors = ["0-Ground", "1-Vocabulary", "2-Consensus", "3-Parts", "4-Replica"]
+    let deterministic = try MutantShelf.text(of: "\(Self.root)/Package.swift")
+      .split(separator: "\n").drop { !$0.hasPrefix("let deterministicTargets:") }
+      .prefix { $0 != "]" }.joined()
     for hunk in mutants.filter({ $0.test == nil }).flatMap(\.hunks) {
-      #expect(floors.contains { hunk.source.hasPrefix("Sources/\($0)/") }, "\(hunk.source)")
+      let module = hunk.source.split(separator: "/").prefix(3).joined(separator: "/")
+      #expect(deterministic.contains("\"\(module)\""), "\(hunk.source)")
     }
   }
 
