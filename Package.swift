@@ -72,9 +72,8 @@ let system: [Target.Dependency] = [.product(name: "SystemPackage", package: "swi
 let arguments: [Target.Dependency] = [
   .product(name: "ArgumentParser", package: "swift-argument-parser")
 ]
-let daemon: [Target.Dependency] = [
-  .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
-  .product(name: "UnixSignals", package: "swift-service-lifecycle"),
+let signals: [Target.Dependency] = [
+  .product(name: "UnixSignals", package: "swift-service-lifecycle")
 ]
 let yaml: [Target.Dependency] = [.product(name: "Yams", package: "Yams")]
 
@@ -114,7 +113,10 @@ let deterministicTargets: [Target] = [
 ]
 
 let ioTargets: [Target] = [
-  .target(name: "CProcess", path: "Sources/Base/CProcess", cSettings: commit),
+  .target(name: "CProcess", path: "Sources/Base/CProcess"),
+  .target(
+    name: "CBuildInfo", dependencies: ["CProcess"], path: "Sources/Base/CBuildInfo",
+    cSettings: commit),
   .target(name: "CHeap", path: "Sources/Base/CHeap", linkerSettings: [.linkedLibrary("jemalloc")]),
   library("Sources/Storage/PosixStorage", base + ["WriteAheadLog"], external: system),
   library(
@@ -195,7 +197,7 @@ let ioTargets: [Target] = [
   executable(
     "Sources/Commands/kvnode",
     base + ["HTTPAPI", "JSONText", "LineOutput", "NodeConfig", "QuoinServer"],
-    external: nio + log + daemon + ["CProcess", "CHeap"]),
+    external: nio + log + signals + ["CBuildInfo", "CProcess", "CHeap"]),
   executable(
     "Sources/Commands/kvctl",
     base + [
@@ -203,9 +205,9 @@ let ioTargets: [Target] = [
       "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer", "JSONText",
       "KeyValueClient", "KeyValueStore", "LineOutput", "LinuxNetwork", "NetworkTypes", "NodeConfig",
       "PosixStorage", "WriteAheadLog",
-    ], external: arguments + nio + system + ["CProcess"]),
+    ], external: arguments + nio + system + ["CBuildInfo", "CProcess"]),
   executable(
-    "Sources/Commands/vipguard", ["AddressGuard", "NetworkTypes"], external: ["CProcess"]),
+    "Sources/Commands/vipguard", ["AddressGuard", "NetworkTypes"], external: ["CBuildInfo"]),
 ]
 
 // The fault-injection harness. Nothing in Sources imports it.

@@ -20,16 +20,6 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define VERSION "0.2.0"
-
-const char *process_version(void) {
-#ifdef QUOIN_COMMIT
-  return VERSION " (" QUOIN_COMMIT ")";
-#else
-  return VERSION;
-#endif
-}
-
 // capset(2): the third version of the header and two halves of 32 bits each are what every kernel
 // since 2.6.26 speaks.
 int process_keep_capabilities(uint64_t mask) {

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import CProcess
+internal import CBuildInfo
 internal import Glibc
 
 /// The command line of a Quoin cluster.
@@ -18,7 +18,7 @@ struct Kvctl: AsyncParsableCommand {
       Exit status: 0 success, 1 failure, 2 usage error, 3 not found or comparison failed, 4 \
       cluster unavailable.
       """,
-    version: "kvctl " + String(cString: process_version()),
+    version: "kvctl " + String(cString: build_version()),
     groupedSubcommands: [
       CommandGroup(
         name: "Key-value",

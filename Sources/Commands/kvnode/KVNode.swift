@@ -1,3 +1,4 @@
+import CBuildInfo
 import CProcess
 import FoundationEssentials
 import Glibc
@@ -5,7 +6,6 @@ import LineOutput
 import Logging
 import NodeConfig
 import QuoinServer
-import ServiceLifecycle
 import UnixSignals
 
 /// `kvnode`: one node of a cluster. Exits 0 after a clean stop, 2 when its configuration is
@@ -27,7 +27,7 @@ enum KVNode {
       return print(usage)
     }
     if CommandLine.arguments.dropFirst() == ["--version"] {
-      return print("kvnode " + String(cString: process_version()))
+      return print("kvnode " + String(cString: build_version()))
     }
     var configuration: NodeConfiguration
     do throws(ConfigurationFault) {
@@ -46,6 +46,7 @@ enum KVNode {
       }
       return print("the configuration is valid")
     }
+    configuration.version = String(cString: build_version())
     configuration.processMetrics = Heap.write
     do {
       try ProcessUser.settle(configuration) { warning in
@@ -73,15 +74,19 @@ enum KVNode {
   private static func run(_ configuration: NodeConfiguration) async throws {
     let format = configuration.logFormat
     LoggingSystem.bootstrap { NodeLogHandler(label: $0, format: format, stream: lines) }
-    let services = ServiceGroup(
-      services: [ServerService(configuration: configuration)],
-      gracefulShutdownSignals: [.sigterm, .sigint],
-      logger: Logger(label: "kvnode") { label in
-        var quiet = NodeLogHandler(label: label, format: format, stream: lines)
-        quiet.logLevel = .error
-        return quiet
-      })
-    try await services.run()
+    // Trapped first, so that a signal during startup stops the node cleanly once it has started.
+    let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
+    // Further signals must not interrupt the shutdown.
+    defer { withExtendedLifetime(signals) {} }
+    let server = try await Server(configuration, logger: nil, ownsProcess: true)
+    ServiceManager.serving(on: server.eventLoop)
+    Task {
+      var iterator = signals.makeAsyncIterator()
+      guard await iterator.next() != nil else { return }
+      ServiceManager.stopping()
+      server.requestStop()
+    }
+    try await server.waitUntilStopped()
   }
 
   private static func end(_ code: Int32, _ reason: String) -> Never {

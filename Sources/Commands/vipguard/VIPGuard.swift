@@ -1,5 +1,5 @@
 import AddressGuard
-import CProcess
+import CBuildInfo
 import Glibc
 
 /// `vipguard`: holds the virtual IP for a kvnode, and lets it go when that falls silent. Exits 0
@@ -17,7 +17,7 @@ enum VIPGuard {
     do {
       switch flags.task {
       case .help: print(Flags.usage)
-      case .version: print("vipguard " + String(cString: process_version()))
+      case .version: print("vipguard " + String(cString: build_version()))
       case .hold(let unit): try UnitHolder(unit).run()
       case .clean(let addresses): try GuardService.clean(addresses)
       case .serve(let socket, let user, let networks):

@@ -8,9 +8,7 @@
 
 #include "child.h"
 
-/// The version of Quoin's programs, and the commit they were built from where the build was told:
-/// `0.2.0 (67a7e5d)`.
-const char *process_version(void);
+#define QUOIN_VERSION "0.2.0"
 
 /// Keeps exactly the capabilities of `mask` (bit n: capability n of linux/capability.h) in this
 /// thread, for ever: permitted, effective and bounding set. Call it before any thread is started.

@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import CProcess
+internal import CBuildInfo
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import KeyValueClient
@@ -26,7 +26,7 @@ struct DebugCommand: AsyncParsableCommand {
     let timeout = min(connection.timeout.duration, .seconds(2))
     let view = try await ClusterView.gather(connection.resolved(), timeout: timeout)
     var printer = Printer()
-    try printer.line("kvctl \(String(cString: process_version()))\n")
+    try printer.line("kvctl \(String(cString: build_version()))\n")
     for line in StatusScreen(status: view.status).lines { try printer.line(line) }
     try section("/v1/cluster", view.document, &printer)
     for endpoint in await view.endpoints(within: timeout) {

@@ -41,6 +41,8 @@ package struct NodeConfiguration: Sendable {
   let sharedSettings: [(key: String, value: String)]
   /// Adds metrics that only the owner of the process can provide, such as those of its heap.
   package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
+  /// The version in status and metrics. kvnode adds its commit ID.
+  package var version = ProcessFacts.version
 
   /// Reads kvnode's flags, environment and file.
   ///

@@ -11,7 +11,7 @@ import Replica
 // docs/reference/METRICS.md lists them all, in the same words.
 extension ClientGateway {
   func writeMetrics(to page: inout MetricsPage) {
-    ProcessFacts.write(to: &page)
+    ProcessFacts.write(to: &page, version: version)
     processMetrics?(&page)
     guard let loop = replica else { return }
     loop.turnTimes.write(

@@ -38,6 +38,7 @@ final class ClientGateway: RequestPort {
   var scans: ScanWorker?
   /// `memory.limit`, in bytes.
   var memoryLimit: UInt64 = 0
+  var version = ProcessFacts.version
   var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
 
   init(_ port: ReplicaPort) { self.port = port }

@@ -117,6 +117,7 @@ final class Node: RunningNode {
   private func wire(_ disk: RecoveredDisk) {
     gateway.snapshots = snapshots
     gateway.security = security
+    gateway.version = configuration.version
     gateway.reporter = StatusReporter(gateway, configuration.leadership, on: loop)
     gateway.epochs = EpochService(disk, on: loop, log: log)
     gateway.epochs?.didChange = { [weak gateway] in

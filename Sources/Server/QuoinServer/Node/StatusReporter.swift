@@ -92,7 +92,7 @@ final class StatusReporter {
     gateway.epochs?.update()
     let now = time(nil)
     details = NodeDetails()
-    (details.host, details.version) = (host, ProcessFacts.version)
+    (details.host, details.version) = (host, gateway.version)
     details.uptimeSeconds = ProcessFacts.uptimeSeconds
     if let made = gateway.backups?.made, made > 0 {
       details.backupAgeSeconds = UInt64(clamping: now - Int(clamping: made))

@@ -11,7 +11,7 @@ package enum ProcessFacts {
   /// Records the start time; only the first call counts.
   package static func begin() { _ = start }
 
-  static var version: String { String(cString: process_version()) }
+  static let version = QUOIN_VERSION
   static var uptimeSeconds: UInt64 { UInt64(clamping: time(nil) - start) }
 
   static var hostName: String {
@@ -20,7 +20,7 @@ package enum ProcessFacts {
     return String(decoding: buffer.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
   }
 
-  static func write(to page: inout MetricsPage) {
+  static func write(to page: inout MetricsPage, version: String) {
     page.begin("quoin_build_info", "Always 1, labelled with the version.", type: "gauge")
     page.sample("quoin_build_info", labels: "version=\"\(version)\"", 1)
     page.gauge("quoin_start_time_seconds", "Unix time when the process started.", Double(start))
