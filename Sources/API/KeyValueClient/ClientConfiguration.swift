@@ -37,17 +37,22 @@ public struct ClientConfiguration: Sendable {
     self.credentials = credentials
   }
 
-  var effectiveCredentials: ClientCredentials? { credentials ?? (isForeign ? nil : .ofProcess) }
+  /// Used when `credentials` is nil.
+  package var defaultCredentials: DefaultCredentials?
+
+  var effectiveCredentials: ClientCredentials? {
+    credentials ?? (isForeign ? nil : defaultCredentials?.current)
+  }
   /// The `Authorization` header.
   var authorization: String? { effectiveCredentials?.authorization }
   /// The endpoints are another system's, which must not learn this process's password.
   var isForeign = false
 
-  /// Whether `error` rejects the process's credentials, and different ones are available now.
+  /// Whether `error` rejects the default credentials, and different ones are available now.
   /// - Parameter used: `authorization` as it was before the request.
   func reloadsCredentials(after error: ClientError, used: String?) -> Bool {
     guard error.code == .unauthenticated, credentials == nil, !isForeign else { return false }
-    ClientCredentials.reloadOfProcess()
+    defaultCredentials?.reload()
     return authorization != used
   }
 }

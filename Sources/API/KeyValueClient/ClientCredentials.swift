@@ -1,5 +1,4 @@
 internal import JSONText
-internal import Synchronization
 
 /// How a client authenticates.
 public enum ClientCredentials: Hashable, Sendable {
@@ -7,24 +6,6 @@ public enum ClientCredentials: Hashable, Sendable {
   case password(user: String, password: String)
   /// From `POST /v1/login`.
   case token(String)
-
-  /// What this process uses where its configuration names none.
-  package static var ofProcess: ClientCredentials? {
-    get { process.withLock { $0 } }
-    set { process.withLock { $0 = newValue } }
-  }
-
-  private static let process = Mutex<ClientCredentials?>(nil)
-  private static let source = Mutex<(@Sendable () -> ClientCredentials?)?>(nil)
-
-  /// Names where `ofProcess` is read again when a node rejects it; nil from there keeps it.
-  package static func reloadOfProcess(from reload: @escaping @Sendable () -> ClientCredentials?) {
-    source.withLock { $0 = reload }
-  }
-
-  static func reloadOfProcess() {
-    if let newer = source.withLock({ $0?() }) { ofProcess = newer }
-  }
 
   /// The value of the header `Authorization`.
   package var authorization: String {

@@ -117,8 +117,6 @@ final class BenchDriver {
     return end.map { NIODeadline.now() >= $0 } ?? false
   }
 
-  private let authorization = ClientCredentials.ofProcess?.authorization
-
   private func dispatch() {
     var sent = 0
     while !idle.isEmpty, !isResting {
@@ -136,7 +134,9 @@ final class BenchDriver {
       sent += 1
       if let count = left { left = count - 1 }
       var (request, isPut) = requests.next()
-      if let authorization { request.headers.append(("Authorization", authorization)) }
+      if let authorization = plan.authorization {
+        request.headers.append(("Authorization", authorization))
+      }
       lane.send(request, isPut: isPut, due: due)
     }
   }

@@ -37,6 +37,8 @@ package struct BenchPlan: Sendable {
   package var timeout: Duration
   /// One for all connections: it reads the certificates once.
   package let encryption: Encryption
+  /// The `Authorization` header of every request.
+  package var authorization: String?
   package let monitor: any ProgressMonitor
 
   package init(

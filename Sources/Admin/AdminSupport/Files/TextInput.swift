@@ -19,6 +19,12 @@ package struct TextInput: ~Copyable {
     declared = encoding
   }
 
+  /// The contents of a text file of at most 1 MiB, such as a PEM file.
+  package static func contents(of path: String) throws(CommandFailure) -> String {
+    var input = try TextInput(path, monitor: SilentMonitor())
+    return String(decoding: try input.readAll(limit: 1 << 20), as: UTF8.self)
+  }
+
   package var name: String { file.name }
   /// Bytes that will come; nil when nobody knows.
   package var size: Int? { decoder == nil ? file.size : nil }

@@ -16,11 +16,15 @@ package struct CARotation {
   private let directory: String
   private let own: LocalNode
   private let monitor: any ProgressMonitor
+  private let dialer: Dialer
   private static let timeout: Duration = .seconds(10)
 
   /// - Parameter directory: holds the data of this machine's nodes.
-  package init(in directory: String, monitor: any ProgressMonitor) throws(CommandFailure) {
+  package init(in directory: String, monitor: any ProgressMonitor, dialer: Dialer)
+    throws(CommandFailure)
+  {
     self.directory = try Paths.absolute(directory)
+    self.dialer = dialer
     own = try LocalNode.withAuthority(in: directory)
     self.monitor = monitor
   }
@@ -85,19 +89,19 @@ package struct CARotation {
   }
 
   private func members() async throws -> [MembershipAnswer.Member] {
-    try await own.administrator(within: Self.timeout).members().members
+    try await own.administrator(within: Self.timeout, dialer: dialer).members().members
   }
 
   private func update(
     _ members: [MembershipAnswer.Member], trusting trusted: [TrustedAuthority],
     signingWith next: Authority? = nil
   ) async throws {
-    Dialing.encrypt(try ClientCertificates(of: folder, at: Date()))
+    dialer.encrypt(try ClientCertificates(of: folder, at: Date()))
     let step = try AuthorityUpdate(trusting: trusted, signingWith: next, by: current())
     for member in members {
       guard let endpoint = Endpoint(member.clientAddress) else { continue }
       do throws(ClientError) {
-        try await Dialing.client(endpoint, within: Self.timeout)
+        try await dialer.client(endpoint, within: Self.timeout)
           .updateCA(step.text, signature: step.signature)
       } catch {
         let cause = error.code == .notFound ? "it runs an older version of Quoin" : error.message
@@ -136,7 +140,7 @@ package struct CARotation {
   /// The same on a further machine. The token names the new CA, so the old one verifies nothing.
   package func follow(_ token: JoinToken) async throws {
     let isRepeated = try current().fingerprint == token.fingerprint
-    try await install(isRepeated ? current() : Enrollment.redeem(token).authority)
+    try await install(isRepeated ? current() : Enrollment.redeem(token, dialer: dialer).authority)
     // The key of a planned rotation may have been stolen as well.
     if try folder.rotation()?.isCompromised == false { try folder.record(nil) }
   }
@@ -164,7 +168,7 @@ package struct CARotation {
   /// - Returns: the file with the password; nil if the cluster has no user root.
   package func finishCompromised() async throws -> String? {
     // At the limit of users, revoking takes ten large log entries.
-    let cluster = try own.administrator(within: Self.timeout * 6)
+    let cluster = try own.administrator(within: Self.timeout * 6, dialer: dialer)
     let users = try await cluster.users()
     var file: String?
     if users.contains(where: { $0.name == "root" }) {

@@ -30,8 +30,10 @@ package final class ClientCertificates: Sendable {
           + missing, status: .usage)
     }
     var first = base
-    first.authority = try authority.map(Dialing.text) ?? base.authority
-    (first.certificate, first.key) = (try certificate.map(Dialing.text), try key.map(Dialing.text))
+    first.authority = try authority.map(TextInput.contents) ?? base.authority
+    (first.certificate, first.key) = (
+      try certificate.map(TextInput.contents), try key.map(TextInput.contents)
+    )
     if let problem = Encryption.problem(with: first) {
       let files = [authority, certificate, key].compactMap { $0 }.joined(separator: ", ")
       throw CommandFailure("\(problem): check \(files)")
@@ -55,7 +57,7 @@ package final class ClientCertificates: Sendable {
       try issued.withLock { issued in
         // In either direction, because the clock may be set back.
         let isOld = abs(now.timeIntervalSince(issued)) >= Limits.certificateReuse
-        guard try isOld || Dialing.text(folder.authorityFile) != previous.authority else {
+        guard try isOld || TextInput.contents(of: folder.authorityFile) != previous.authority else {
           return previous
         }
         let renewed = try Self.issue(from: folder, at: now)
@@ -84,12 +86,13 @@ package final class ClientCertificates: Sendable {
 
   private static func reread(_ path: String?) throws(CommandFailure) -> String? {
     guard let path, InputFile.canBeReread(path) else { return nil }
-    return try Dialing.text(path)
+    return try TextInput.contents(of: path)
   }
 
   private static func issue(from folder: CertificateFolder, at now: Date) throws -> ClientEncryption
   {
-    try root(by: try? folder.authority(), trusting: Dialing.text(folder.authorityFile), at: now)
+    try root(
+      by: try? folder.authority(), trusting: TextInput.contents(of: folder.authorityFile), at: now)
   }
 
   private static func root(

@@ -92,8 +92,8 @@ package struct ClusterContext: Sendable {
     rmdir(folder)
   }
 
-  /// Makes this process verify nodes as the context says.
-  package func activate(certificate: String?, key: String?) throws(CommandFailure) {
+  /// Makes `dialer` verify nodes as the context says.
+  package func activate(certificate: String?, key: String?, dialer: Dialer) throws(CommandFailure) {
     guard endpoints.contains(where: \.isSecure) else { return }
     var base = ClientEncryption()
     switch trust {
@@ -101,7 +101,7 @@ package struct ClusterContext: Sendable {
     case .cluster(let text): base = ClientEncryption(clusterCA: text)
     case .given(let text): base.authority = text
     }
-    Dialing.encrypt(
+    dialer.encrypt(
       try ClientCertificates(authority: nil, certificate: certificate, key: key, beside: base))
   }
 }

@@ -42,11 +42,11 @@ package struct VIPCheck {
 
   /// The endpoints, without a VIP at which this machine's cluster is not seen to respond. Blocks
   /// the thread, because kvctl resolves its options synchronously.
-  package func run(warn: (String) -> Void) throws(CommandFailure) -> [Endpoint] {
+  package func run(dialer: Dialer, warn: (String) -> Void) throws(CommandFailure) -> [Endpoint] {
     guard !vips.isEmpty else { return endpoints }
     var probes: [Endpoint: EventLoopFuture<ClusterID?>] = [:]
     for endpoint in endpoints {
-      probes[endpoint] = Dialing.client(endpoint, within: Limits.vipCheck).identifyCluster()
+      probes[endpoint] = dialer.client(endpoint, within: Limits.vipCheck).identifyCluster()
     }
     return try select(warn: warn) { try? probes[$0]?.wait() }
   }

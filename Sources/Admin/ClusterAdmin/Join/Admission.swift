@@ -28,13 +28,13 @@ package struct Admission {
 
   /// Requests the node's ID and disk from the node itself.
   package func identify(
-    within timeout: Duration
+    within timeout: Duration, dialer: Dialer
   ) async throws(CommandFailure) -> NodeAnswer {
     guard let endpoint = Endpoint(client), Endpoint(peer) != nil else {
       throw CommandFailure("--peer and --client must be host:port", status: .usage)
     }
     do throws(ClientError) {
-      return try await Dialing.client(endpoint, within: timeout).node()
+      return try await dialer.client(endpoint, within: timeout).node()
     } catch {
       throw CommandFailure(
         "no node responds at \(endpoint); start kvnode there first, with an empty data "

@@ -24,7 +24,7 @@ package struct Enrollment {
   }
 
   /// Verifies the certificate of the node that issued the token, and only then sends it the secret.
-  static func redeem(_ token: JoinToken) async throws -> Enrollment {
+  static func redeem(_ token: JoinToken, dialer: Dialer) async throws -> Enrollment {
     guard var issuer = Endpoint(token.place) else {
       throw CommandFailure(
         "the join token is incomplete; copy and paste the entire token", status: .usage)
@@ -47,6 +47,7 @@ package struct Enrollment {
           + "token was not sent")
     }
     var configuration = ClientConfiguration(endpoints: [issuer], deadline: timeout)
+    configuration.defaultCredentials = dialer.credentials
     configuration.encryption = ClientEncryption(clusterCA: authority)
     let given = try await KeyValueClient(configuration).join(secret: token.secretText)
     return Enrollment(
@@ -57,8 +58,10 @@ package struct Enrollment {
 
 extension Enrollment {
   /// Falls back on what an earlier attempt has stored in `directory`, if the token is used up.
-  static func redeem(_ token: JoinToken, orReuse directory: String) async throws -> Enrollment {
-    do { return try await redeem(token) } catch let error as ClientError {
+  static func redeem(_ token: JoinToken, orReuse directory: String, dialer: Dialer) async throws
+    -> Enrollment
+  {
+    do { return try await redeem(token, dialer: dialer) } catch let error as ClientError {
       for path in try LocalCluster.dataDirectories(directory) where error.code == .badRequest {
         let folder = CertificateFolder(in: path)
         guard folder.isMade, let authority = try folder.authority(),
@@ -77,7 +80,7 @@ extension Enrollment {
   /// - Parameter host: this machine's address; nil for the one that leads to `issuer`.
   package static func prepareNode(
     in directory: String, with token: JoinToken, from issuer: Endpoint, host: String?,
-    ports: (client: UInt16, peer: UInt16)
+    ports: (client: UInt16, peer: UInt16), dialer: Dialer
   ) async throws -> LocalCluster.Node {
     for node in try LocalCluster(directory: directory).nodes
     where try CertificateFolder(in: node.data).authority()?.fingerprint == token.fingerprint {
@@ -89,7 +92,7 @@ extension Enrollment {
         "\(directory) contains a node of another cluster; specify a different directory with "
           + "--data; the token was not used")
     }
-    let given = try await redeem(token)
+    let given = try await redeem(token, dialer: dialer)
     let path = "\(directory)/n\(given.node)"
     let file = NodeFile(given.node, on: own, clientPort: ports.client, peerPort: ports.peer)
     try given.write(for: file, in: path)

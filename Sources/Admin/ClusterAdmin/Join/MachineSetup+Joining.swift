@@ -32,13 +32,13 @@ extension MachineSetup {
           "\(existing.data) contains data from a cluster with a different CA; add --reset to "
             + "move it aside; the token was not used")
       }
-      try Dialing.encrypt(asNodeWillIn: existing.data)
-      return try await join(existing.id, through: Dialing.client(issuer, within: timeout), as: aim)
+      try dialer.encrypt(asNodeWillIn: existing.data)
+      return try await join(existing.id, through: dialer.client(issuer, within: timeout), as: aim)
     }
     try prepare(directory)
-    let enrollment = try await Enrollment.redeem(token, orReuse: directory)
+    let enrollment = try await Enrollment.redeem(token, orReuse: directory, dialer: dialer)
     try store(enrollment, as: enrollment.node)
-    let cluster = Dialing.client(issuer, within: timeout)
+    let cluster = dialer.client(issuer, within: timeout)
     let id = try await ownID(in: cluster.members()) ?? enrollment.node
     if id != enrollment.node { try store(enrollment, as: id) }
     transaction.note =
@@ -51,7 +51,7 @@ extension MachineSetup {
   package func join(
     through member: () throws -> KeyValueClient, as aim: MemberAim
   ) async throws -> Joined {
-    if let existing { try Dialing.encrypt(asNodeWillIn: existing.data) }
+    if let existing { try dialer.encrypt(asNodeWillIn: existing.data) }
     let cluster = try member()
     let membership: MembershipAnswer
     do throws(ClientError) { membership = try await cluster.members() } catch {
@@ -68,8 +68,8 @@ extension MachineSetup {
   package func reset(toJoin member: Endpoint, with token: JoinToken?) async throws {
     guard let existing else { return }
     if try token == nil || existing.folder.authority()?.fingerprint == token?.fingerprint {
-      try Dialing.encrypt(asNodeWillIn: existing.data)
-      let client = Dialing.client(member, within: timeout)
+      try dialer.encrypt(asNodeWillIn: existing.data)
+      let client = dialer.client(member, within: timeout)
       let status = try await statusWithLeader(of: client)
       let isMember = status.nodes.contains {
         $0.id.number == existing.id && $0.standing != .stranger
@@ -97,7 +97,7 @@ extension MachineSetup {
     // First, so that a token that is used up changes nothing.
     var enrollment: Enrollment?
     if let token {
-      enrollment = try await Enrollment.redeem(token)
+      enrollment = try await Enrollment.redeem(token, dialer: dialer)
       transaction.note = "the token is used up: create another with kvctl member token"
     }
     if ServiceManager.isPresent {
@@ -166,7 +166,7 @@ extension MachineSetup {
     }
     let path = "\(directory)/n\(id)"
     try enrollment.write(for: file(id), in: path)
-    Dialing.encrypt(try ClientCertificates(of: CertificateFolder(in: path), at: .now))
+    dialer.encrypt(try ClientCertificates(of: CertificateFolder(in: path), at: .now))
     // They hold at most the certificates of earlier attempts.
     for other in try LocalCluster.dataDirectories(directory) where other != path {
       try DirectoryRemoval.removeNode(other)

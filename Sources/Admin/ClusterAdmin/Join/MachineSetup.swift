@@ -37,6 +37,7 @@ package struct MachineSetup {
   let configuration: MachineConfiguration
   let hasOwnVIP: Bool
   let monitor: any ProgressMonitor
+  let dialer: Dialer
   let transaction: SetupTransaction
   private let hosting: ServiceHosting
   private let chosen: MachineConfiguration.Values
@@ -44,12 +45,13 @@ package struct MachineSetup {
   /// Changes nothing, except to finish an interrupted creation.
   package init(
     client: HostPort, peer: HostPort, _ options: Options, in transaction: SetupTransaction,
-    monitor: any ProgressMonitor
+    monitor: any ProgressMonitor, dialer: Dialer
   ) async throws(CommandFailure) {
     guard !ServiceManager.isPresent || geteuid() == 0 else {
       throw CommandFailure("setup configures a system service: run it as root", status: .usage)
     }
     (self.client, self.peer, self.monitor) = (client, peer, monitor)
+    self.dialer = dialer
     self.transaction = transaction
     directory = try Self.checked(directory: options.data, "--data")
     configuration = try MachineConfiguration(at: options.configuration)
@@ -125,7 +127,7 @@ package struct MachineSetup {
         """
         stop the process that uses the port, or choose --client-port and --peer-port; nothing \
         was changed
-        """
+        """, dialer: dialer
       )
     }
     guard let configured, configured.data == existing.data,
@@ -238,7 +240,7 @@ package struct MachineSetup {
   /// Waits until the node responds, which without systemd is when the operator has started it.
   func waitForResponse() async throws(CommandFailure) -> NodeAnswer {
     let endpoint = Endpoint(self.client)
-    let client = Dialing.client(endpoint, within: .seconds(1))
+    let client = dialer.client(endpoint, within: .seconds(1))
     defer { client.close() }
     let end = ContinuousClock.now + ClusterStart.timeout
     while true {

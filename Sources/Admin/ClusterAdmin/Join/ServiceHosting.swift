@@ -33,7 +33,7 @@ struct ServiceHosting {
   func apply(_ configuration: ConfigurationFile) async throws(CommandFailure) {
     let networks = configuration[.addressesNetworks]?.filter { !$0.isWhitespace }
     let options = Self.notice + (networks.map { "VIPGUARD_OPTIONS=--networks \($0)\n" } ?? "")
-    if (try? Dialing.text(Self.guardOptions)) ?? Self.notice != options {
+    if (try? TextInput.contents(of: Self.guardOptions)) ?? Self.notice != options {
       transaction.onUndo {
         try await ServiceManager.control("try-restart", ServiceManager.guardUnit)
       }
@@ -131,7 +131,9 @@ struct ServiceHosting {
   }
 
   /// Nil if the kernel has no such setting.
-  private static func sysctl(_ key: String) -> String? { try? Dialing.text("/proc/sys/" + key) }
+  private static func sysctl(_ key: String) -> String? {
+    try? TextInput.contents(of: "/proc/sys/" + key)
+  }
 
   private static func setSysctl(_ key: String, to value: String) throws(CommandFailure) {
     let file = open("/proc/sys/" + key, O_WRONLY | O_CLOEXEC)

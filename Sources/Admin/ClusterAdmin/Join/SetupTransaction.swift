@@ -80,9 +80,9 @@ package final class SetupTransaction {
         throw CommandFailure("cannot remove \(path): \(Errno(rawValue: errno))")
       }
     }
-    let text = try Dialing.text(path)
+    let text = try TextInput.contents(of: path)
     onUndo {
-      if (try? Dialing.text(path)) != text { try ClusterCreation.write(text, to: path) }
+      if (try? TextInput.contents(of: path)) != text { try ClusterCreation.write(text, to: path) }
       try permissions.restore(to: path)
     }
   }

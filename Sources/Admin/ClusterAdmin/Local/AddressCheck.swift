@@ -8,20 +8,20 @@ package import NodeConfig
 /// receive its writes.
 package enum AddressCheck {
   /// Throws if an address of a cluster that is about to be created is in use.
-  package static func beforeCreation(_ files: [NodeFile])
+  package static func beforeCreation(_ files: [NodeFile], dialer: Dialer)
     async throws(CommandFailure)
   {
     let addresses = files.flatMap { [$0.client, $0.peer] } + virtualAddress(of: files)
     try await checkAreFree(
       addresses,
       "stop that process, or give the new cluster other addresses (--client-base, "
-        + "--peer-base, --vip); nothing was created"
+        + "--peer-base, --vip); nothing was created", dialer: dialer
     )
   }
 
   /// Throws when somebody listens at the address of a node that does not run; its members would
   /// take that one for it.
-  static func beforeStart(_ cluster: LocalCluster)
+  static func beforeStart(_ cluster: LocalCluster, dialer: Dialer)
     async throws(CommandFailure)
   {
     var idle: [NodeFile] = []
@@ -31,7 +31,8 @@ package enum AddressCheck {
       idle.flatMap { [$0.client, $0.peer] } + (isStopped ? virtualAddress(of: idle) : [])
     try await checkAreFree(
       addresses,
-      "stop it first: \(cluster.directory) is configured for that address; nothing was started")
+      "stop it first: \(cluster.directory) is configured for that address; nothing was started",
+      dialer: dialer)
   }
 
   private static func virtualAddress(of files: [NodeFile]) -> [HostPort] {
@@ -39,10 +40,10 @@ package enum AddressCheck {
   }
 
   static func checkAreFree(
-    _ addresses: [HostPort], _ advice: String
+    _ addresses: [HostPort], _ advice: String, dialer: Dialer
   ) async throws(CommandFailure) {
     for address in addresses {
-      guard let owner = await PortOwner.obstacle(at: Endpoint(address)) else {
+      guard let owner = await PortOwner.obstacle(at: Endpoint(address), dialer: dialer) else {
         continue
       }
       throw CommandFailure("\(address) is already in use by \(owner): \(advice)")

@@ -20,22 +20,24 @@ package struct ClusterStart {
   private let cluster: LocalCluster
   private let kvnode: String
   private let monitor: any ProgressMonitor
+  package let dialer: Dialer
   /// The processes that were started here.
   package private(set) var children: [(node: LocalCluster.Node, process: ChildProcess)] = []
 
   /// - Parameter kvnode: the path of the binary.
   package init(
     _ cluster: LocalCluster, kvnode: String,
-    monitor: any ProgressMonitor
+    monitor: any ProgressMonitor, dialer: Dialer
   ) {
     self.cluster = cluster
+    self.dialer = dialer
     self.kvnode = kvnode
     self.monitor = monitor
   }
 
   /// Starts those of `nodes` that are not running.
   package mutating func launch(_ nodes: [LocalCluster.Node]) async throws(CommandFailure) {
-    try await AddressCheck.beforeStart(cluster)
+    try await AddressCheck.beforeStart(cluster, dialer: dialer)
     for node in nodes where try node.process() == nil {
       // --kvnode is a path, not a name to look up.
       let program = kvnode.contains("/") ? kvnode : "./" + kvnode
@@ -97,7 +99,7 @@ package struct ClusterStart {
   private func wait(
     for goal: String, at endpoint: Endpoint, _ isReached: (KeyValueClient) async -> Bool
   ) async throws(CommandFailure) {
-    let client = Dialing.client(endpoint, within: .seconds(2))
+    let client = dialer.client(endpoint, within: .seconds(2))
     let end = ContinuousClock.now + Self.timeout
     var foreign: NodeAnswer?
     while true {

@@ -56,12 +56,14 @@ package struct LocalNode {
   }
 
   /// A client of this node that is root by the CA's key, if the node has TLS.
-  package func administrator(within deadline: Duration) throws(CommandFailure) -> KeyValueClient {
+  package func administrator(within deadline: Duration, dialer: Dialer) throws(CommandFailure)
+    -> KeyValueClient
+  {
     guard let client else {
       throw CommandFailure("the configuration of the node in \(data) was not found")
     }
-    try Dialing.encrypt(asNodeWillIn: data)
-    return Dialing.client(client, within: deadline)
+    try dialer.encrypt(asNodeWillIn: data)
+    return dialer.client(client, within: deadline)
   }
 
   /// A node that has the CA's key.

@@ -18,7 +18,7 @@ package struct PortOwner: Equatable {
   /// Nil when `endpoint` is free, or cannot be listened on for another reason, which kvnode tells.
   ///
   /// - Returns: who listens there, in words.
-  static func obstacle(at endpoint: Endpoint) async -> String? {
+  static func obstacle(at endpoint: Endpoint, dialer: Dialer) async -> String? {
     guard
       let place = try? SocketAddress.makeAddressResolvingHost(
         endpoint.host, port: Int(endpoint.port)), bindError(place) == EADDRINUSE
@@ -28,7 +28,7 @@ package struct PortOwner: Equatable {
     }
     if let owner = PortOwner(of: sockets.map(\.inode)) { return owner.description }
     // In another container, or another user's.
-    let client = Dialing.client(endpoint, within: .milliseconds(500))
+    let client = dialer.client(endpoint, within: .milliseconds(500))
     guard let node = try? await client.node() else { return "another program" }
     let cluster = node.cluster.map { "cluster \($0)" } ?? "no cluster yet"
     return "node \(node.id) of \(cluster), which reports PID \(node.pid)"

@@ -110,7 +110,7 @@ enum ServiceManager {
       }
       try? await Task.sleep(for: .milliseconds(20))
     }
-    let lines = ((try? Dialing.text(log)) ?? "").split(separator: "\n")
+    let lines = ((try? TextInput.contents(of: log)) ?? "").split(separator: "\n")
     return (process.exitStatus() == .exited(0), lines.joined(separator: " "))
   }
 }

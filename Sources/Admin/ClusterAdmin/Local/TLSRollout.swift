@@ -13,9 +13,11 @@ package struct TLSRollout {
 
   private let nodes: [LocalNode]
   private let monitor: any ProgressMonitor
+  private let dialer: Dialer
 
-  package init(_ nodes: [LocalNode], monitor: any ProgressMonitor) {
+  package init(_ nodes: [LocalNode], monitor: any ProgressMonitor, dialer: Dialer) {
     self.nodes = nodes
+    self.dialer = dialer
     self.monitor = monitor
   }
 
@@ -67,7 +69,7 @@ package struct TLSRollout {
         throw CommandFailure(
           "the token is invalid; copy and paste the entire token", status: .usage)
       }
-      authority = try await Enrollment.redeem(token).authority
+      authority = try await Enrollment.redeem(token, dialer: dialer).authority
     } else {
       authority = try .made()
     }

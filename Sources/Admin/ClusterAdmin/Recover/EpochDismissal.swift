@@ -33,13 +33,13 @@ package struct EpochDismissal {
 
   /// Dismisses the epoch on the nodes at `endpoints`, and on the other members of their cluster.
   package func run(
-    at endpoints: [Endpoint], timeout: Duration
+    at endpoints: [Endpoint], timeout: Duration, dialer: Dialer
   ) async throws(CommandFailure) -> Outcome {
-    var responses = await Self.query(endpoints, timeout)
+    var responses = await Self.query(endpoints, timeout, dialer: dialer)
     let addresses = Self.reports(in: responses).flatMap(\.report.members)
       .compactMap { Endpoint($0.client)?.secured(as: endpoints[0]) }
     let others = Set(addresses).subtracting(endpoints).sorted { $0.description < $1.description }
-    responses += await Self.query(others, timeout)
+    responses += await Self.query(others, timeout, dialer: dialer)
     let reports = Self.reports(in: responses)
     guard !reports.isEmpty else { throw Self.failure(responses) }
     let (epoch, cluster) = try choose(reports.map { ($0.report.cluster, $0.report.epochs) })
@@ -49,7 +49,7 @@ package struct EpochDismissal {
     // A node's own address comes after the VIP, which may move meanwhile.
     for (endpoint, report) in targets.reversed() where handled.insert(report.node).inserted {
       do throws(ClientError) {
-        try await Dialing.client(endpoint, within: timeout).dismiss(epoch)
+        try await dialer.client(endpoint, within: timeout).dismiss(epoch)
         outcome.dismissed.append(report.node)
       } catch {
         outcome.failed.append("node \(report.node.number) at \(endpoint): \(error.message)")
@@ -169,19 +169,21 @@ package struct EpochDismissal {
   // MARK: Running nodes
 
   private static func query(
-    _ endpoints: [Endpoint], _ timeout: Duration
+    _ endpoints: [Endpoint], _ timeout: Duration, dialer: Dialer
   ) async -> [(endpoint: Endpoint, response: Response)] {
     let found = await withTaskGroup(of: (Int, Response).self) { group in
       for (index, endpoint) in endpoints.enumerated() {
-        group.addTask { (index, await query(endpoint, timeout)) }
+        group.addTask { (index, await query(endpoint, timeout, dialer: dialer)) }
       }
       return await group.reduce(into: [(Int, Response)]()) { $0.append($1) }
     }
     return found.sorted { $0.0 < $1.0 }.map { (endpoints[$0.0], $0.1) }
   }
 
-  private static func query(_ endpoint: Endpoint, _ timeout: Duration) async -> Response {
-    let client = Dialing.client(endpoint, within: timeout)
+  private static func query(_ endpoint: Endpoint, _ timeout: Duration, dialer: Dialer) async
+    -> Response
+  {
+    let client = dialer.client(endpoint, within: timeout)
     // A running node's credential check can time out too. The two requests run concurrently, so
     // that a silent host costs one timeout.
     let identity = client.identifyCluster()

@@ -56,10 +56,12 @@ package struct MemberSurvey: Sendable {
 
 extension MemberSurvey {
   /// Probes all members at once, with this process's certificates and credentials.
-  package init(probing members: [MemberPlace]) async {
+  package init(probing members: [MemberPlace], dialer: Dialer) async {
     let probes = await withTaskGroup(of: Probe.self) { group in
       for member in Set(members) {
-        group.addTask { Probe(member: member, liveness: await Self.liveness(of: member)) }
+        group.addTask {
+          Probe(member: member, liveness: await Self.liveness(of: member, dialer: dialer))
+        }
       }
       return await group.reduce(into: [Probe]()) { $0.append($1) }
     }
@@ -69,15 +71,15 @@ extension MemberSurvey {
       })
   }
 
-  package init(probing membership: Membership) async {
-    await self.init(probing: membership.members.values.map(\.place))
+  package init(probing membership: Membership, dialer: Dialer) async {
+    await self.init(probing: membership.members.values.map(\.place), dialer: dialer)
   }
 
-  private static func liveness(of member: MemberPlace) async -> Liveness {
+  private static func liveness(of member: MemberPlace, dialer: Dialer) async -> Liveness {
     guard let endpoint = Endpoint(member.clientAddress) else {
       return .unknown("its address is not host:port")
     }
-    let client = Dialing.client(endpoint, within: Limits.probeTimeout)
+    let client = dialer.client(endpoint, within: Limits.probeTimeout)
     let (target, peer) = (client.configuration.endpoints[0], Endpoint(member.peerAddress))
     let retryTime = ContinuousClock.now + .seconds(1)
     let first = await client.probe(target, peer: peer)

@@ -24,20 +24,23 @@ package struct SitePromotion {
   private let survivors: [NodeID]
   private let survey: MemberSurvey
   private let others: [Survivor]
+  private let dialer: Dialer
 
   /// Examines the survivors, and throws unless this node is the one to promote. Changes nothing.
-  package init(_ node: LocalNode, survivors: [NodeID]) async throws(CommandFailure) {
+  package init(_ node: LocalNode, survivors: [NodeID], dialer: Dialer) async throws(CommandFailure)
+  {
     (self.node, self.survivors) = (node, survivors)
+    self.dialer = dialer
     plan = try RecoveryPlan([SurvivingCopy(reading: node.data)])
-    try Dialing.encrypt(asNodeWillIn: node.data)
-    survey = try await plan.survey()
+    try dialer.encrypt(asNodeWillIn: node.data)
+    survey = try await plan.survey(dialer: dialer)
     others = try Self.examine(survivors, survey, from: NodeID(node.id), plan)
     try checkIsLatest(plan.kept)
   }
 
   /// Probes the members again, because the lost site may have returned while a prompt was waiting.
   package func reexamine() async throws(CommandFailure) {
-    let latest = try await plan.survey()
+    let latest = try await plan.survey(dialer: dialer)
     _ = try Self.examine(survivors, latest, from: NodeID(node.id), plan)
   }
 

@@ -8,11 +8,12 @@ package import RaftTypes
 extension ClusterView {
   /// Where a node is reached from here: at the address that it tells, once it answers there itself,
   /// else where it answered before.
-  package func endpoint(of id: NodeID, within timeout: Duration) async -> Endpoint? {
+  package func endpoint(of id: NodeID, within timeout: Duration, dialer: Dialer) async -> Endpoint?
+  {
     if let node = status.nodes.first(where: { $0.id == id }),
       let told = Endpoint(node.clientAddress)?.secured(as: asked[0].endpoint)
     {
-      let client = Dialing.client(told, within: timeout)
+      let client = dialer.client(told, within: timeout)
       defer { client.close() }
       if let answer = try? await client.node(), isSame(answer, node) { return told }
     }
@@ -20,10 +21,12 @@ extension ClusterView {
   }
 
   /// Where the leader is reached, then the other nodes; whatever answered when that is nowhere.
-  package func endpoints(within timeout: Duration) async -> [Endpoint] {
+  package func endpoints(within timeout: Duration, dialer: Dialer) async -> [Endpoint] {
     let nodes = status.nodes.map(\.id)
     let found = await withTaskGroup(of: (NodeID, Endpoint?).self) { group in
-      for id in nodes { group.addTask { (id, await endpoint(of: id, within: timeout)) } }
+      for id in nodes {
+        group.addTask { (id, await endpoint(of: id, within: timeout, dialer: dialer)) }
+      }
       return await group.reduce(into: [:]) { found, next in found[next.0] = next.1 }
     }
     let order = nodes.filter { $0 == status.leader } + nodes.filter { $0 != status.leader }

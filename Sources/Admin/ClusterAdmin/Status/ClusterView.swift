@@ -54,13 +54,13 @@ package struct ClusterView {
 extension ClusterView {
   /// Asks every endpoint at once, each within `timeout`.
   package static func gather(
-    _ endpoints: [Endpoint], timeout: Duration
+    _ endpoints: [Endpoint], timeout: Duration, dialer: Dialer
   ) async throws(CommandFailure) -> ClusterView {
     // Started first, so that a silent host costs one timeout, not two.
-    let identities = endpoints.map { Dialing.client($0, within: timeout).identifyCluster() }
+    let identities = endpoints.map { dialer.client($0, within: timeout).identifyCluster() }
     let results = await withTaskGroup(of: (Int, Result<Answer, ClientError>).self) { group in
       for (place, endpoint) in endpoints.enumerated() {
-        group.addTask { (place, await ask(endpoint, timeout)) }
+        group.addTask { (place, await ask(endpoint, timeout, dialer: dialer)) }
       }
       var found: [(Int, Result<Answer, ClientError>)] = []
       for await result in group { found.append(result) }
@@ -74,7 +74,7 @@ extension ClusterView {
       }
       for (endpoint, result) in zip(endpoints, results) {
         guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
-          let reason = await Dialing.client(endpoint, within: timeout).reasonForNoLeader()
+          let reason = await dialer.client(endpoint, within: timeout).reasonForNoLeader()
         else { continue }
         guard !reason.contains(NodeStatus.rejectedRemark) else {
           throw CommandFailure("no quorum at \(endpoint): \(reason)", status: .unavailable)
@@ -100,7 +100,7 @@ extension ClusterView {
       throw CommandFailure(
         "no node responds at \(asked): \(advice) or pass --endpoints", status: .unavailable)
     }
-    if let answer = await view.answerBesideWitness(timeout) {
+    if let answer = await view.answerBesideWitness(timeout, dialer: dialer) {
       view = ClusterView(answers + [answer]) ?? view
     }
     view.warnings = warnings
@@ -133,21 +133,21 @@ extension ClusterView {
   }
 
   /// A witness has no VIP settings. If only witnesses have responded, this queries another member.
-  private func answerBesideWitness(_ timeout: Duration) async -> Answer? {
+  private func answerBesideWitness(_ timeout: Duration, dialer: Dialer) async -> Answer? {
     let others = status.nodes.filter { $0.reachable && $0.details?.isWitness == false }
     let hasWitness = status.nodes.contains { $0.details?.isWitness == true }
     guard status.vip == nil, hasWitness,
       !others.contains(where: { node in asked.contains { $0.node == node.id } }),
       let node = others.first(where: { $0.id == status.leader }) ?? others.first,
-      let endpoint = await endpoint(of: node.id, within: timeout)
+      let endpoint = await endpoint(of: node.id, within: timeout, dialer: dialer)
     else { return nil }
-    return try? await Self.ask(endpoint, timeout).get()
+    return try? await Self.ask(endpoint, timeout, dialer: dialer).get()
   }
 
   private static func ask(
-    _ endpoint: Endpoint, _ timeout: Duration
+    _ endpoint: Endpoint, _ timeout: Duration, dialer: Dialer
   ) async -> Result<Answer, ClientError> {
-    let client = Dialing.client(endpoint, within: timeout)
+    let client = dialer.client(endpoint, within: timeout)
     do throws(ClientError) {
       let (status, document) = try await client.statusDocument()
       let node = try? await client.node().id

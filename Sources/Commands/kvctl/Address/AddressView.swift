@@ -20,17 +20,19 @@ struct AddressView {
   let answers: [Answer]
 
   /// Asks all nodes that the cluster knows, at once.
-  static func gather(_ connection: ConnectionOptions) async throws -> AddressView {
+  static func gather(_ connection: ConnectionOptions, dialer: Dialer) async throws -> AddressView {
     let timeout = min(connection.timeout.duration, .milliseconds(1500))
-    let cluster = try await ClusterView.gather(connection.resolved(), timeout: timeout)
+    let cluster = try await ClusterView.gather(
+      connection.resolved(dialer: dialer), timeout: timeout, dialer: dialer)
     let answers = await withTaskGroup(of: Answer?.self) { group in
       for node in cluster.status.nodes {
         let id = node.id
         group.addTask {
-          guard let endpoint = await cluster.endpoint(of: id, within: timeout) else {
+          guard let endpoint = await cluster.endpoint(of: id, within: timeout, dialer: dialer)
+          else {
             return Answer(id: id, endpoint: nil, report: nil, document: [])
           }
-          let client = Dialing.client(endpoint, within: timeout)
+          let client = dialer.client(endpoint, within: timeout)
           defer { client.close() }
           let answer = try? await client.addressDocument()
           return Answer(

@@ -4,13 +4,13 @@ internal import ClusterBootstrap
 internal import NodeConfig
 
 extension ClusterStart {
-  init(_ cluster: LocalCluster, kvnode: String) {
-    self.init(cluster, kvnode: kvnode, monitor: TerminalMonitor())
+  init(_ cluster: LocalCluster, kvnode: String, dialer: Dialer) {
+    self.init(cluster, kvnode: kvnode, monitor: TerminalMonitor(), dialer: dialer)
   }
 
   /// Starts the nodes, and from now on uses TLS if they do.
   mutating func start(_ nodes: [LocalCluster.Node]) async throws(CommandFailure) {
-    if let first = nodes.first { try Dialing.encrypt(asNodeWillIn: first.data) }
+    if let first = nodes.first { try dialer.encrypt(asNodeWillIn: first.data) }
     try await launch(nodes)
   }
 

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct AddCommand: AsyncParsableCommand {
@@ -20,7 +21,7 @@ struct AddCommand: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let answer = try await connection.client().add(amount, to: key.bytes)
+    let answer = try await connection.client(dialer: Dialer()).add(amount, to: key.bytes)
     try Printer.print(
       output.format == .json
         ? #"{"value":\#(answer.value),"revision":\#(answer.revision.number)}"# : "\(answer.value)")

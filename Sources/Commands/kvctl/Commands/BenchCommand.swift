@@ -70,12 +70,14 @@ struct BenchCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let endpoints = try connection.resolved()
+    let dialer = Dialer()
+    let endpoints = try connection.resolved(dialer: dialer)
     // Fails early, and with a sentence, when nobody is there.
-    _ = try await connection.client().status()
+    _ = try await connection.client(dialer: dialer).status()
     var plan = BenchPlan(
-      endpoints: endpoints, timeout: connection.timeout.duration, encryption: Dialing.transport,
+      endpoints: endpoints, timeout: connection.timeout.duration, encryption: dialer.transport,
       monitor: TerminalMonitor())
+    plan.authorization = dialer.credentials.current?.authorization
     plan.length = count.map { .requests($0) } ?? .time(.seconds(seconds ?? 10))
     (plan.work, plan.rate, plan.drops) = (kind, rate, drop)
     (plan.connections, plan.idleConnections) = (connections, idle)

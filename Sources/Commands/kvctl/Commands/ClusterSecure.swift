@@ -32,6 +32,7 @@ struct ClusterSecure: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
+    let dialer = Dialer()
     let nodes = try LocalNode.all(in: place.ofMember)
     guard !nodes.isEmpty else {
       throw CommandFailure(
@@ -39,14 +40,14 @@ struct ClusterSecure: AsyncParsableCommand {
         status: .usage)
     }
     let last = EncryptionModes(clients: keepPlainClients ? .both : .on, members: .on)
-    let rollout = TLSRollout(nodes, monitor: TerminalMonitor())
+    let rollout = TLSRollout(nodes, monitor: TerminalMonitor(), dialer: dialer)
     let members: [MembershipAnswer.Member]
-    do { members = try await self.members(nodes) } catch let error as ClientError
-      where error.code == .unauthenticated && !finish && !Dialing.isEncrypted
+    do { members = try await self.members(nodes, dialer: dialer) } catch let error as ClientError
+      where error.code == .unauthenticated && !finish && !dialer.isEncrypted
     {
       // Whoever can write to the data directory needs no password: with TLS, the CA's key is root.
       try await rollout.begin(token: token)
-      members = try await self.members(nodes)
+      members = try await self.members(nodes, dialer: dialer)
     }
     let others = members.filter { member in !nodes.contains { NodeID($0.id) == member.id } }
     if finish {
@@ -64,15 +65,17 @@ struct ClusterSecure: AsyncParsableCommand {
     ])
   }
 
-  private func members(_ nodes: [LocalNode]) async throws -> [MembershipAnswer.Member] {
+  private func members(_ nodes: [LocalNode], dialer: Dialer) async throws
+    -> [MembershipAnswer.Member]
+  {
     let client: KeyValueClient
     if let own = nodes.lazy.compactMap(\.client).first, connection.endpoints == nil {
-      Dialing.encrypt(asNodeIn: nodes[0].data)
-      let places = try connection.access.resolve("\(own)")
+      dialer.encrypt(asNodeIn: nodes[0].data)
+      let places = try connection.access.resolve("\(own)", dialer: dialer)
       client = KeyValueClient(
-        ClientConfiguration(toward: places, deadline: connection.timeout.duration))
+        ClientConfiguration(toward: places, deadline: connection.timeout.duration, dialer: dialer))
     } else {
-      client = try connection.client()
+      client = try connection.client(dialer: dialer)
     }
     return try await client.members().members
   }

@@ -52,6 +52,7 @@ struct ClusterUp: AsyncParsableCommand {
   }
 
   func run() async throws {
+    let dialer = Dialer()
     let program = try kvnode ?? Executable.find("kvnode")
     Interruption.watch()
     // A terminal that closes ends no cluster.
@@ -60,12 +61,14 @@ struct ClusterUp: AsyncParsableCommand {
     if fresh {
       _ = try await ClusterShutdown(of: LocalCluster.dataDirectories(directory)).finish()
       // Before the data goes: it is of use yet where the new cluster could not be.
-      try await AddressCheck.beforeCreation(layout.files)
+      try await AddressCheck.beforeCreation(layout.files, dialer: dialer)
       try DirectoryRemoval.remove(directory)
     }
-    let cluster = try await existingOrNew(directory)
-    if let node, empty { return try await startEmpty(cluster.emptyNode(node.number), program) }
-    var start = ClusterStart(cluster, kvnode: program)
+    let cluster = try await existingOrNew(directory, dialer: dialer)
+    if let node, empty {
+      return try await startEmpty(cluster.emptyNode(node.number), program, dialer: dialer)
+    }
+    var start = ClusterStart(cluster, kvnode: program, dialer: dialer)
     if let node { return try await startOne(cluster.node(node.number), &start) }
     do {
       try await start.start(cluster.nodes)
@@ -75,7 +78,7 @@ struct ClusterUp: AsyncParsableCommand {
       await start.undo()
       throw error
     }
-    try greet(cluster, RootPassword(in: directory).hint)
+    try greet(cluster, RootPassword(in: directory).hint, dialer: dialer)
     guard !start.children.isEmpty else {
       Terminal.write("all nodes are already running\n", to: .error)
       return
@@ -83,7 +86,9 @@ struct ClusterUp: AsyncParsableCommand {
     if !detach { try await start.stayInForeground(of: place.data) }
   }
 
-  private func existingOrNew(_ directory: String) async throws(CommandFailure) -> LocalCluster {
+  private func existingOrNew(_ directory: String, dialer: Dialer) async throws(CommandFailure)
+    -> LocalCluster
+  {
     try ClusterCreation.finishInterrupted(directory)
     let cluster = try LocalCluster(directory: directory)
     guard cluster.nodes.isEmpty else {
@@ -104,7 +109,7 @@ struct ClusterUp: AsyncParsableCommand {
       directory: directory, nodes: layout.files, authority: secure ? try .made() : nil,
       authentication: secure ? .generatedPassword : .disabled)
     try creation.checkIsFree()
-    try await AddressCheck.beforeCreation(creation.nodes)
+    try await AddressCheck.beforeCreation(creation.nodes, dialer: dialer)
     try creation.run()
     return try LocalCluster(directory: directory)
   }
@@ -125,11 +130,12 @@ struct ClusterUp: AsyncParsableCommand {
     throw CommandFailure("node \(node.file.id) is already running as process \(process.pid)")
   }
 
-  private func startEmpty(_ node: LocalCluster.Node, _ program: String) async throws {
+  private func startEmpty(_ node: LocalCluster.Node, _ program: String, dialer: Dialer) async throws
+  {
     try refuseRunning(node)
     // Read anew: it is one of the cluster's nodes now.
     let cluster = try LocalCluster(directory: try Paths.absolute(place.data))
-    var start = ClusterStart(cluster, kvnode: program)
+    var start = ClusterStart(cluster, kvnode: program, dialer: dialer)
     try await start.start([node])
     try await start.waitUntilWaiting(node)
     let file = node.file
@@ -140,7 +146,8 @@ struct ClusterUp: AsyncParsableCommand {
     ])
   }
 
-  private func greet(_ cluster: LocalCluster, _ hint: [String]) throws(OutputFault) {
+  private func greet(_ cluster: LocalCluster, _ hint: [String], dialer: Dialer) throws(OutputFault)
+  {
     let entry = cluster.endpoints[0]
     let data = place.data == ClusterDirectory.defaultData ? "" : " --data \(place.data)"
     let usual = Endpoint.localCluster.starts(with: cluster.endpoints)
@@ -149,7 +156,7 @@ struct ClusterUp: AsyncParsableCommand {
     let authority = CertificateFolder(in: cluster.nodes[0].data).authorityFile
     let user = hint.isEmpty ? "" : " -u root"
     let curl =
-      Dialing.isEncrypted ? "curl\(user) --cacert \(authority) https://" : "curl http://"
+      dialer.isEncrypted ? "curl\(user) --cacert \(authority) https://" : "curl http://"
     try Printer.print(
       [
         "the cluster is ready at \(entry)", "",

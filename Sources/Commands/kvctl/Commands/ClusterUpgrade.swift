@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -21,7 +22,7 @@ struct ClusterUpgrade: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let client = try KeyValueClient(connection.configuration())
+    let client = try KeyValueClient(connection.configuration(dialer: Dialer()))
     try confirm(try await client.status())
     let level = try await client.upgrade()
     try Printer.print(

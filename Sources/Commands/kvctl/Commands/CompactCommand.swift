@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct CompactCommand: AsyncParsableCommand {
@@ -32,7 +33,7 @@ struct CompactCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let client = try connection.client()
+    let client = try connection.client(dialer: Dialer())
     let oldest: Revision
     if let revision {
       oldest = Revision(revision)

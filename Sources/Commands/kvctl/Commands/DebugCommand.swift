@@ -23,14 +23,16 @@ struct DebugCommand: AsyncParsableCommand {
   ]
 
   func run() async throws {
+    let dialer = Dialer()
     let timeout = min(connection.timeout.duration, .seconds(2))
-    let view = try await ClusterView.gather(connection.resolved(), timeout: timeout)
+    let view = try await ClusterView.gather(
+      connection.resolved(dialer: dialer), timeout: timeout, dialer: dialer)
     var printer = Printer()
     try printer.line("kvctl \(String(cString: build_version()))\n")
     for line in StatusScreen(status: view.status).lines { try printer.line(line) }
     try section("/v1/cluster", view.document, &printer)
-    for endpoint in await view.endpoints(within: timeout) {
-      let client = Dialing.client(endpoint, within: timeout)
+    for endpoint in await view.endpoints(within: timeout, dialer: dialer) {
+      let client = dialer.client(endpoint, within: timeout)
       defer { client.close() }
       for path in Self.paths {
         let text: [UInt8]

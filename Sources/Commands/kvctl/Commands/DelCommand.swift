@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct DelCommand: AsyncParsableCommand {
@@ -27,7 +28,7 @@ struct DelCommand: AsyncParsableCommand {
 
   func run() async throws {
     let range = try chosenRange()
-    let client = try connection.client()
+    let client = try connection.client(dialer: Dialer())
     if range == .all { try await confirm(client) }
     let answer = try await client.delete(range, all: range == .all)
     var printer = Printer()

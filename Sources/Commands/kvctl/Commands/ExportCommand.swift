@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import DataTransfer
 
 struct ExportCommand: AsyncParsableCommand {
@@ -23,7 +24,7 @@ struct ExportCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let client = try connection.client()
+    let client = try connection.client(dialer: Dialer())
     let query = RangeQuery(
       range: try bounds.range(prefix: prefix) ?? .all,
       revision: try await read.wantedRevision(client))

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
@@ -29,7 +30,7 @@ struct HistoryCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let client = try connection.client()
+    let client = try connection.client(dialer: Dialer())
     var versions: [(item: KeyValue, time: LogTime?)] = []
     var deletion: (revision: Revision, time: LogTime?)?
     var found = try await client.get(key.bytes)

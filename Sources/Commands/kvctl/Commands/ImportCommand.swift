@@ -69,25 +69,27 @@ struct ImportCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
+    let dialer = Dialer()
     guard let endpoint = fromEtcd.flatMap({ Endpoint($0) }) else {
       try SnapshotSource.rejectEtcdSnapshot(at: load.file)
-      return try await load.run(expectsJSON: true)
+      return try await load.run(expectsJSON: true, dialer: dialer)
     }
-    let places = try load.access.resolve(load.endpoints)
+    let places = try load.access.resolve(load.endpoints, dialer: dialer)
     guard !places.contains(endpoint) else {
       throw CommandFailure(
         "\(endpoint) is the destination cluster; specify the etcd endpoint with --from-etcd",
         status: .usage)
     }
     let client = KeyValueClient(
-      ClientConfiguration(toward: places, deadline: load.timeout.duration))
+      ClientConfiguration(toward: places, deadline: load.timeout.duration, dialer: dialer))
     // It answers, before anything is asked of the other one.
     _ = try await client.status()
     var source = endpoint
     if etcdCacert != nil || etcdCert != nil { source.isSecure = true }
     let encryption = ClientEncryption(
-      authority: try etcdCacert.map(Dialing.text), certificate: try etcdCert.map(Dialing.text),
-      key: try etcdKey.map(Dialing.text))
+      authority: try etcdCacert.map(TextInput.contents),
+      certificate: try etcdCert.map(TextInput.contents),
+      key: try etcdKey.map(TextInput.contents))
     let login = try etcdUser.map { text in
       // Never from $QUOIN_PASSWORD_FILE, which holds the password of another cluster.
       let (user, password) =

@@ -22,8 +22,10 @@ struct LeaderCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
+      let dialer = Dialer()
       let view = try await ClusterView.gather(
-        connection.resolved(), timeout: min(connection.timeout.duration, .milliseconds(1500)))
+        connection.resolved(dialer: dialer),
+        timeout: min(connection.timeout.duration, .milliseconds(1500)), dialer: dialer)
       let status = view.status
       guard let leader = status.leader else {
         throw CommandFailure(
@@ -70,11 +72,13 @@ struct LeaderCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+      let dialer = Dialer()
       // Not through the virtual address: the transfer closes it, and the answer would be lost.
       let patience = min(connection.timeout.duration, .milliseconds(1500))
-      let view = try await ClusterView.gather(connection.resolved(), timeout: patience)
-      var configuration = try connection.configuration()
-      configuration.endpoints = await view.endpoints(within: patience)
+      let view = try await ClusterView.gather(
+        connection.resolved(dialer: dialer), timeout: patience, dialer: dialer)
+      var configuration = try connection.configuration(dialer: dialer)
+      configuration.endpoints = await view.endpoints(within: patience, dialer: dialer)
       configuration.replyTimeout = configuration.deadline
       let successor = try await KeyValueClient(configuration).transferLeadership(to: target)
       try Printer.print(

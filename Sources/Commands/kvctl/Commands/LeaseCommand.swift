@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
 
@@ -38,7 +39,7 @@ struct LeaseGrant: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    try await connection.client().grantLease(ttl.duration).print(as: output.format)
+    try await connection.client(dialer: Dialer()).grantLease(ttl.duration).print(as: output.format)
   }
 }
 
@@ -58,7 +59,7 @@ struct LeaseRenew: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    try await connection.client().renewLease(lease.id).print(as: output.format)
+    try await connection.client(dialer: Dialer()).renewLease(lease.id).print(as: output.format)
   }
 }
 
@@ -77,7 +78,7 @@ struct LeaseKeep: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let held = try await connection.client().keepLease(lease.id)
+    let held = try await connection.client(dialer: Dialer()).keepLease(lease.id)
     await held.untilLost()
     if let error = held.renewalError, error.code != .leaseNotFound {
       throw CommandFailure(
@@ -102,7 +103,7 @@ struct LeaseRevoke: AsyncParsableCommand {
   var lease: LeaseText
   @OptionGroup var connection: ConnectionOptions
 
-  func run() async throws { try await connection.client().revokeLease(lease.id) }
+  func run() async throws { try await connection.client(dialer: Dialer()).revokeLease(lease.id) }
 }
 
 struct LeaseList: AsyncParsableCommand {
@@ -118,7 +119,7 @@ struct LeaseList: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let leases = try await connection.client().leases()
+    let leases = try await connection.client(dialer: Dialer()).leases()
     var printer = Printer()
     switch output.format {
     case .simple: for lease in leases { try printer.line("\(lease.id.number)") }
@@ -150,7 +151,7 @@ struct LeaseGet: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    guard let found = try await connection.client().lease(lease.id) else {
+    guard let found = try await connection.client(dialer: Dialer()).lease(lease.id) else {
       throw CommandFailure("lease \(lease.id.number) has expired or was revoked", status: .negative)
     }
     var printer = Printer()

@@ -70,13 +70,14 @@ struct LoadCommand: AsyncParsableCommand {
     }
   }
 
-  func run() async throws { try await run(expectsJSON: false) }
+  func run() async throws { try await run(expectsJSON: false, dialer: Dialer()) }
 
   /// - Parameter expectsJSON: without --format, the input is JSON whatever its name.
-  func run(expectsJSON: Bool) async throws {
+  func run(expectsJSON: Bool, dialer: Dialer) async throws {
     let client = KeyValueClient(
       ClientConfiguration(
-        toward: try access.resolve(endpoints), deadline: timeout.duration))
+        toward: try access.resolve(endpoints, dialer: dialer), deadline: timeout.duration,
+        dialer: dialer))
     let state = try state.map { path throws(CommandFailure) in try Destination.regularFile(path) }
     let resuming: LoadState? = try state.flatMap { path throws(CommandFailure) in
       try LoadState.read(path)

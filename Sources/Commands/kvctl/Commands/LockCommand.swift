@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import Glibc
 internal import KeyValueClient
 
@@ -45,7 +46,7 @@ struct LockCommand: AsyncParsableCommand {
   func run() async throws {
     let request = LockRequest(
       timeToLive: holding.ttl.duration, wait: holding.patience, slots: slots)
-    let lock = try await connection.client().lock(name.bytes, request)
+    let lock = try await connection.client(dialer: Dialer()).lock(name.bytes, request)
     try await stop.run(command, holding: lock)
   }
 }
@@ -76,7 +77,7 @@ struct ElectCommand: AsyncParsableCommand {
 
   func run() async throws {
     let request = LockRequest(timeToLive: holding.ttl.duration, wait: holding.patience)
-    let leadership = try await connection.client().campaign(
+    let leadership = try await connection.client(dialer: Dialer()).campaign(
       name.bytes, value: value, request)
     try await stop.run(command, holding: leadership)
   }

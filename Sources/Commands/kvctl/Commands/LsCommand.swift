@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
 
@@ -35,7 +36,7 @@ struct LsCommand: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let client = try connection.client()
+    let client = try connection.client(dialer: Dialer())
     let revision = try await read.wantedRevision(client)
     var query = RangeQuery(
       range: try bounds.range(prefix: prefix) ?? .all, revision: revision,

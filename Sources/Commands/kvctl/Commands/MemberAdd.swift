@@ -40,7 +40,7 @@ struct MemberAdd: AsyncParsableCommand {
     let aim = replace.map { MemberAim.replacement(of: NodeID($0.number)) } ?? usual
     try await Admission(
       node: NodeID(id.number), peer: addresses.peer, client: addresses.client, aim: aim
-    ).run(connection, waiting, output.format)
+    ).run(connection, waiting, output.format, dialer: Dialer())
   }
 }
 
@@ -66,7 +66,7 @@ struct MemberReplace: AsyncParsableCommand {
     try await Admission(
       node: NodeID(new.number), peer: addresses.peer, client: addresses.client,
       aim: .replacement(of: NodeID(old.number))
-    ).run(connection, waiting, output.format)
+    ).run(connection, waiting, output.format, dialer: Dialer())
   }
 }
 

@@ -24,8 +24,9 @@ struct MemberAddress: AsyncParsableCommand {
   private static let patience: Duration = .seconds(5)
 
   func run() async throws {
-    let client = try connection.client()
-    try await refuseStranger(client)
+    let dialer = Dialer()
+    let client = try connection.client(dialer: dialer)
+    try await refuseStranger(client, dialer: dialer)
     try await client.moveMember(
       NodeID(id.number), peerAddress: addresses.peer, clientAddress: addresses.client)
     let isReached = await isReached(client)
@@ -41,12 +42,13 @@ struct MemberAddress: AsyncParsableCommand {
   }
 
   /// Somebody else at the new address means that it is mistyped. Nobody at all may be on the way.
-  private func refuseStranger(_ client: KeyValueClient) async throws {
+  private func refuseStranger(_ client: KeyValueClient, dialer: Dialer) async throws {
     guard let endpoint = Endpoint(addresses.client), Endpoint(addresses.peer) != nil else {
       throw CommandFailure("--peer and --client must be host:port", status: .usage)
     }
     let there = KeyValueClient(
-      ClientConfiguration(toward: [endpoint], deadline: .seconds(1), replyTimeout: .seconds(1)))
+      ClientConfiguration(
+        toward: [endpoint], deadline: .seconds(1), replyTimeout: .seconds(1), dialer: dialer))
     defer { there.close() }
     guard let found = try? await there.node() else { return }
     if let refusal = Admission.rejection(

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -34,7 +35,7 @@ struct MemberCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let (membership, document) = try await connection.client().membersDocument()
+      let (membership, document) = try await connection.client(dialer: Dialer()).membersDocument()
       try MemberReport(membership: membership, document: document, isWide: width.isWide).print(
         as: output.format)
     }
@@ -54,7 +55,7 @@ struct MemberCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let client = try connection.client()
+      let client = try connection.client(dialer: Dialer())
       try await client.promoteMember(NodeID(id.number))
       try await waiting.arrive(NodeID(id.number), as: .voter, client, output.format)
     }
@@ -74,7 +75,7 @@ struct MemberCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let client = try connection.client()
+      let client = try connection.client(dialer: Dialer())
       try await client.demoteMember(NodeID(id.number))
       try await waiting.arrive(NodeID(id.number), as: .learner, client, output.format)
     }
@@ -97,7 +98,7 @@ struct MemberCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      var configuration = try connection.configuration()
+      var configuration = try connection.configuration(dialer: Dialer())
       let remaining = try await KeyValueClient(configuration).removeMember(NodeID(id.number))
         .members
       // The removed node, which may be the only endpoint given, does not learn how the change ends.

@@ -45,6 +45,7 @@ struct MemberJoin: AsyncParsableCommand {
   }
 
   func run() async throws {
+    let dialer = Dialer()
     let program = try kvnode ?? Executable.find("kvnode")
     guard let token = JoinToken(token), let issuer = Endpoint(token.place) else {
       throw CommandFailure(
@@ -56,13 +57,16 @@ struct MemberJoin: AsyncParsableCommand {
     process_ignore_reload_signals()
     let directory = try Paths.absolute(place.data)
     let node = try await Enrollment.prepareNode(
-      in: directory, with: token, from: issuer, host: host, ports: (clientPort, peerPort))
-    try Dialing.encrypt(asNodeWillIn: node.data)
-    var start = ClusterStart(try LocalCluster(directory: directory), kvnode: program)
+      in: directory, with: token, from: issuer, host: host, ports: (clientPort, peerPort),
+      dialer: dialer)
+    try dialer.encrypt(asNodeWillIn: node.data)
+    var start = ClusterStart(
+      try LocalCluster(directory: directory), kvnode: program, dialer: dialer)
     try await start.start([node])
     do {
       try await start.waitUntilWaiting(node)
-      try await Admission.admit(node.file, ConnectionOptions.parse(["--endpoints", "\(issuer)"]))
+      try await Admission.admit(
+        node.file, ConnectionOptions.parse(["--endpoints", "\(issuer)"]), dialer: dialer)
     } catch {
       await start.undo()
       throw error

@@ -24,15 +24,17 @@ struct MemberToken: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
+    let dialer = Dialer()
     let own = try LocalNode.withAuthority(in: place.ofMember)
-    try Dialing.encrypt(asNodeWillIn: own.data)
-    guard Dialing.isEncrypted else {
+    try dialer.encrypt(asNodeWillIn: own.data)
+    guard dialer.isEncrypted else {
       throw CommandFailure(
         "join tokens require TLS on the client port; enable it with kvctl cluster secure")
     }
     let client =
       try own.client == nil
-      ? connection.client() : own.administrator(within: connection.timeout.duration)
+      ? connection.client(dialer: dialer)
+      : own.administrator(within: connection.timeout.duration, dialer: dialer)
     let members = try await client.members().members
     guard let place = members.first(where: { $0.id == NodeID(own.id) })?.clientAddress else {
       throw CommandFailure(

@@ -23,12 +23,15 @@ struct MemberTrim: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
+    let dialer = Dialer()
     if let secret {
-      try Dialing.encrypt(ClientCertificates(rootOf: ClusterSecret(secret).authority()))
+      try dialer.encrypt(ClientCertificates(rootOf: ClusterSecret(secret).authority()))
     }
     Interruption.watch()
     try await MembershipPlan.trim(above: NodeID(last.number))
-      .run(connection.configuration(), monitor: TerminalMonitor()) { try Printer.print($0) }
+      .run(connection.configuration(dialer: dialer), monitor: TerminalMonitor()) {
+        try Printer.print($0)
+      }
     try Printer.print("no member has an ID above \(last.number)")
   }
 }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
 
@@ -71,7 +72,7 @@ struct PutCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let answer = try await connection.client().put(
+    let answer = try await connection.client(dialer: Dialer()).put(
       key.bytes, value.bytes(), lease: lease?.id, timeToLive: ttl?.duration, holding: lock?.proof,
       wantsPrevious: prev, ifUnknown: resend ? .sendAgain : .fail)
     try answer.print(as: output.format)
@@ -107,7 +108,8 @@ struct CasCommand: AsyncParsableCommand {
 
   func run() async throws {
     let condition = revision.map { PutCondition.modRevision(Revision($0)) } ?? .absent
-    let answer = try await connection.client().put(key.bytes, value.bytes(), if: condition)
+    let answer = try await connection.client(dialer: Dialer()).put(
+      key.bytes, value.bytes(), if: condition)
     try answer.print(as: output.format)
   }
 }

@@ -111,7 +111,7 @@ struct RecoverCommand: ParsableCommand {
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
         // After the prompt, because a member may start while that is waiting.
         try await plan.requireStoppedMembers(
-          ignoresRunning: ignoreRunning, monitor: TerminalMonitor())
+          ignoresRunning: ignoreRunning, monitor: TerminalMonitor(), dialer: Dialer())
         try application.run()
         let voters = application.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
         try printer.line("created recovery epoch \(plan.nextCluster.epoch) with voters \(voters)")

@@ -30,11 +30,13 @@ struct RecoverDismiss: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
+    let dialer = Dialer()
     let dismissal = EpochDismissal(epoch: epoch, id: id)
     let outcome: EpochDismissal.Outcome
     if data.isEmpty {
       outcome = try await dismissal.run(
-        at: connection.resolved(), timeout: connection.timeout.duration)
+        at: connection.resolved(dialer: dialer), timeout: connection.timeout.duration,
+        dialer: dialer)
     } else {
       outcome = try dismissal.run(in: data)
     }

@@ -62,7 +62,7 @@ struct RestoreCommand: AsyncParsableCommand {
     if let destination, let path = destination.path, FileKind.of(path) != .nothing {
       throw CommandFailure("\(destination.name) already exists; specify a new file", status: .usage)
     }
-    guard let destination else { return try await checkOrPutBack() }
+    guard let destination else { return try await checkOrPutBack(dialer: Dialer()) }
     let (target, summary) = try await write(to: destination)
     _ = try target.finish()
     let name = destination.path == nil ? "FILE" : destination.name
@@ -72,11 +72,11 @@ struct RestoreCommand: AsyncParsableCommand {
     ])
   }
 
-  private func checkOrPutBack() async throws {
+  private func checkOrPutBack(dialer: Dialer) async throws {
     let store = try await completeState().store
     var lines = [summary(of: store)]
     if let prefix {
-      lines.append(try await putBack(.prefix(prefix.bytes), from: store))
+      lines.append(try await putBack(.prefix(prefix.bytes), from: store, dialer: dialer))
     } else {
       lines.append(
         "nothing was changed; use --file to save this state, or --prefix to restore keys")
@@ -102,10 +102,11 @@ struct RestoreCommand: AsyncParsableCommand {
       .state(overwritesKeys: prefix != nil)
   }
 
-  private func putBack(_ range: KeyRange, from store: Store) async throws -> String {
+  private func putBack(_ range: KeyRange, from store: Store, dialer: Dialer) async throws -> String
+  {
     var query = RangeQuery(range: range, limit: 1000)
     var page: ArraySlice<KeyValue> = []
-    var work = Reversion(try connection.client(), isDryRun: dryRun)
+    var work = Reversion(try connection.client(dialer: dialer), isDryRun: dryRun)
     try await work.run(range) {
       if page.isEmpty {
         page = try store.read(query).items[...]

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import DataTransfer
 internal import KeyValueClient
 
@@ -41,7 +42,7 @@ struct RevertCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let client = try connection.client()
+    let client = try connection.client(dialer: Dialer())
     var past = Revision(revision ?? 0)
     if let at { past = try await client.moment(at: at.time).revision }
     let range = KeyRange.prefix(prefix.bytes)

@@ -139,12 +139,13 @@ struct SetupCommand: AsyncParsableCommand {
       (repeated.clientPort, repeated.peerPort) = (known.client.port, known.peer.port)
       return try await repeated.run()
     }
+    let dialer = Dialer()
     guard let join else {
       guard let host else {
         throw CommandFailure("a new cluster needs --host, this machine's address", status: .usage)
       }
       let lines = try await SetupTransaction.run(monitor: TerminalMonitor()) {
-        try await create(on: host, $0)
+        try await create(on: host, $0, dialer: dialer)
       }
       return try Printer.print(lines)
     }
@@ -158,11 +159,16 @@ struct SetupCommand: AsyncParsableCommand {
     let aim: MemberAim = learner ? .learner : .voter
     Interruption.watch(includingHangup: true)
     let joined = try await SetupTransaction.run(monitor: TerminalMonitor()) { transaction in
-      if reset { try await self.setup(on: own, transaction).reset(toJoin: member, with: token) }
-      let setup = try await self.setup(on: own, transaction)
+      if reset {
+        try await self.setup(on: own, transaction, dialer: dialer).reset(
+          toJoin: member, with: token)
+      }
+      let setup = try await self.setup(on: own, transaction, dialer: dialer)
       if let token { return try await setup.join(with: token, as: aim) }
       return try await setup.join(
-        through: { try ConnectionOptions.parse(["--endpoints", "\(member)"]).client() }, as: aim)
+        through: {
+          try ConnectionOptions.parse(["--endpoints", "\(member)"]).client(dialer: dialer)
+        }, as: aim)
     }
     try Printer.print(MemberArrival.sentence(joined.node, reached: joined.standing))
     if joined.voters == 2 { Terminal.complain(StatusScreen.twoVoters) }
@@ -172,7 +178,8 @@ struct SetupCommand: AsyncParsableCommand {
     }
   }
 
-  private func setup(on host: String, _ transaction: SetupTransaction) async throws -> MachineSetup
+  private func setup(on host: String, _ transaction: SetupTransaction, dialer: Dialer) async throws
+    -> MachineSetup
   {
     var options = MachineSetup.Options()
     (options.configuration, options.data, options.vip, options.backups) = (
@@ -183,12 +190,14 @@ struct SetupCommand: AsyncParsableCommand {
     if !unit.isEmpty { options.guardProgram = try Executable.find("vipguard") }
     return try await MachineSetup(
       client: HostPort(host: host, port: clientPort), peer: HostPort(host: host, port: peerPort),
-      options, in: transaction, monitor: TerminalMonitor())
+      options, in: transaction, monitor: TerminalMonitor(), dialer: dialer)
   }
 
   /// - Returns: the lines to print.
-  private func create(on host: String, _ transaction: SetupTransaction) async throws -> [String] {
-    let setup = try await setup(on: host, transaction)
+  private func create(on host: String, _ transaction: SetupTransaction, dialer: Dialer) async throws
+    -> [String]
+  {
+    let setup = try await setup(on: host, transaction, dialer: dialer)
     if let existing = setup.existing {
       guard restore == nil else {
         throw CommandFailure(
@@ -204,7 +213,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
     let client = Endpoint(host: host, port: clientPort)
     let authority = try plain ? nil : ca.map(Self.authority) ?? .made()
-    let restoration = try await restoration(on: host)
+    let restoration = try await restoration(on: host, dialer: dialer)
     Interruption.watch(includingHangup: true)
     try await setup.createCluster(with: authority, from: restoration)
     let folder = CertificateFolder(in: "\(setup.directory)/n1")
@@ -229,14 +238,14 @@ struct SetupCommand: AsyncParsableCommand {
   }
 
   /// The state that `--restore` names, unless the cluster that it comes from may be running.
-  private func restoration(on host: String) async throws -> Restoration? {
+  private func restoration(on host: String, dialer: Dialer) async throws -> Restoration? {
     guard let restore else { return nil }
     let source = try await BackedUpState(
       from: restore, at: at?.time, cluster: cluster, monitor: TerminalMonitor())
     let advice =
       "restoring beside a running member would split the cluster: stop the old nodes, or pass "
       + "--ignore-running if this is a drill or that is not a member"
-    try await MemberSurvey(probing: source.knownMembers).requireStopped(
+    try await MemberSurvey(probing: source.knownMembers, dialer: dialer).requireStopped(
       in: { $0.number == source.descriptor.cluster.number }, advice: ignoreRunning ? nil : advice,
       monitor: TerminalMonitor())
     return try Restoration(
@@ -245,7 +254,7 @@ struct SetupCommand: AsyncParsableCommand {
   }
 
   private static func authority(in file: String) throws -> Authority {
-    let text = try Dialing.text(file)
+    let text = try TextInput.contents(of: file)
     do {
       let authority = try Authority(certificate: text, key: text)
       try authority.checkCanIssue(at: Date())

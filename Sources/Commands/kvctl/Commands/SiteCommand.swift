@@ -43,7 +43,9 @@ struct SiteCommand: AsyncParsableCommand {
       }
       Interruption.watch()
       try await MembershipPlan.voters(nodes)
-        .run(connection.configuration(), monitor: TerminalMonitor()) { try Printer.print($0) }
+        .run(connection.configuration(dialer: Dialer()), monitor: TerminalMonitor()) {
+          try Printer.print($0)
+        }
       try Printer.print("the voters are " + nodes.map { "\($0)" }.joined(separator: ", "))
     }
   }
@@ -76,6 +78,7 @@ struct SiteCommand: AsyncParsableCommand {
     var user: String?
 
     func run() async throws {
+      let dialer = Dialer()
       let named = try SiteCommand.nodes(survivors)
       let local = try LocalNode.all(in: place.ofMember)
       guard let node = local.first(where: { named.contains(NodeID($0.id)) }) ?? local.first else {
@@ -84,11 +87,11 @@ struct SiteCommand: AsyncParsableCommand {
             + "the parent of the data directory with --data", status: .usage)
       }
       // With TLS, the node's CA makes this process root.
-      try Dialing.encrypt(asNodeWillIn: node.data)
-      if user != nil || !Dialing.isEncrypted {
-        ClientCredentials.ofProcess = try SignIn.credentials(user, node.client.map { [$0] } ?? [])
+      try dialer.encrypt(asNodeWillIn: node.data)
+      if user != nil || !dialer.isEncrypted {
+        dialer.credentials.current = try SignIn.credentials(user, node.client.map { [$0] } ?? [])
       }
-      let promotion = try await SitePromotion(node, survivors: named)
+      let promotion = try await SitePromotion(node, survivors: named, dialer: dialer)
       try Printer.print(promotion.summary)
       if !yes {
         try Terminal.confirm(epoch: promotion.plan.nextCluster.epoch, "Is the lost site stopped?")

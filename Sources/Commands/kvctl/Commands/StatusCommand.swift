@@ -21,9 +21,10 @@ struct StatusCommand: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
+    let dialer = Dialer()
     let view = try await ClusterView.gather(
-      connection.resolvedWithoutVIPCheck(),
-      timeout: min(connection.timeout.duration, .milliseconds(1500)))
+      connection.resolvedWithoutVIPCheck(dialer: dialer),
+      timeout: min(connection.timeout.duration, .milliseconds(1500)), dialer: dialer)
     for warning in view.warnings { Terminal.complain(warning) }
     var printer = Printer()
     switch output.format {

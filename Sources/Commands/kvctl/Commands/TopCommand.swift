@@ -24,13 +24,14 @@ struct TopCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let endpoints = try connection.resolvedWithoutVIPCheck()
+    let dialer = Dialer()
+    let endpoints = try connection.resolvedWithoutVIPCheck(dialer: dialer)
     Interruption.watch()
     var before: (revision: UInt64, at: ContinuousClock.Instant)?
     while !Interruption.isRequested {
       var lines: [String]
       do throws(CommandFailure) {
-        let view = try await ClusterView.gather(endpoints, timeout: .seconds(1))
+        let view = try await ClusterView.gather(endpoints, timeout: .seconds(1), dialer: dialer)
         let status = view.status
         let now = ContinuousClock.now
         let revision = status.revision.number

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import BinaryCodec
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct TxnCommand: AsyncParsableCommand {
@@ -21,7 +22,7 @@ struct TxnCommand: AsyncParsableCommand {
   func run() async throws {
     var input = try TextInput(file)
     let document = try input.readAll(limit: Limits.inputBytes)
-    let answer = try await connection.client().transact(document: document)
+    let answer = try await connection.client(dialer: Dialer()).transact(document: document)
     try Printer.print(as: .json, json: answer.document, [])
     if !answer.succeeded {
       throw CommandFailure(

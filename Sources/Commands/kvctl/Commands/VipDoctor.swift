@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import LinuxNetwork
 
 struct VipDoctor: AsyncParsableCommand {
@@ -26,7 +27,7 @@ struct VipDoctor: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let address = try await VipObserve.resolve(address, by: connection)
+    let address = try await VipObserve.resolve(address, by: connection, dialer: Dialer())
     let report = HostReport(for: address, on: interface)
     try Printer.print(as: output.format, json: report.json, report.lines)
     guard report.tier != .none else {

@@ -21,15 +21,17 @@ struct VipHistory: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
+    let dialer = Dialer()
     let patience = min(connection.timeout.duration, .milliseconds(1500))
-    let view = try await ClusterView.gather(connection.resolved(), timeout: patience)
+    let view = try await ClusterView.gather(
+      connection.resolved(dialer: dialer), timeout: patience, dialer: dialer)
     guard let leader = view.status.leader,
-      let endpoint = await view.endpoint(of: leader, within: patience)
+      let endpoint = await view.endpoint(of: leader, within: patience, dialer: dialer)
     else {
       throw CommandFailure(
         "the cluster has no known leader; check kvctl status", status: .unavailable)
     }
-    let client = Dialing.client(endpoint, within: connection.timeout.duration)
+    let client = dialer.client(endpoint, within: connection.timeout.duration)
     defer { client.close() }
     // A proven read makes the leader apply all that was acknowledged before; then the page is read.
     _ = try await client.page(RangeQuery(range: .all, content: .countOnly))

@@ -37,7 +37,7 @@ struct VipObserve: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let address = try await Self.resolve(address, by: connection)
+    let address = try await Self.resolve(address, by: connection, dialer: Dialer())
     Interruption.watch()
     var observer = try AddressObserver(address, on: interface)
     var printer = Printer()
@@ -66,7 +66,7 @@ struct VipObserve: AsyncParsableCommand {
 
   /// The address that was given, else the cluster's own.
   static func resolve(
-    _ text: String?, by connection: ConnectionOptions
+    _ text: String?, by connection: ConnectionOptions, dialer: Dialer
   ) async throws -> IPAddress {
     if let text {
       guard let address = IPAddress(text) else {
@@ -77,7 +77,8 @@ struct VipObserve: AsyncParsableCommand {
       return address
     }
     let view = try await ClusterView.gather(
-      connection.resolved(), timeout: min(connection.timeout.duration, .milliseconds(1500)))
+      connection.resolved(dialer: dialer),
+      timeout: min(connection.timeout.duration, .milliseconds(1500)), dialer: dialer)
     let host = view.status.vip.flatMap { IPAddress.host(of: $0.address) }
     guard let host else {
       throw CommandFailure("the cluster has no VIP; specify --address", status: .usage)

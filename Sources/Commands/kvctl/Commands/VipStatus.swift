@@ -26,7 +26,7 @@ struct VipStatus: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let view = try await AddressView.gather(connection)
+    let view = try await AddressView.gather(connection, dialer: Dialer())
     try Printer.print(as: output.format, json: view.document, view.lines(isWide: width.isWide))
     guard !view.holders.isEmpty else {
       throw CommandFailure(
@@ -55,7 +55,8 @@ struct VipAnnounce: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let view = try await AddressView.gather(connection)
+    let dialer = Dialer()
+    let view = try await AddressView.gather(connection, dialer: dialer)
     guard let holder = view.holders.first, let endpoint = holder.endpoint else {
       throw CommandFailure(
         """
@@ -63,7 +64,7 @@ struct VipAnnounce: AsyncParsableCommand {
         of each node
         """, status: .unavailable)
     }
-    let client = Dialing.client(endpoint, within: connection.timeout.duration)
+    let client = dialer.client(endpoint, within: connection.timeout.duration)
     defer { client.close() }
     let report = try await client.announceAddress()
     guard report.heldTerm != nil else {

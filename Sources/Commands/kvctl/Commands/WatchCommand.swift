@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import CommandSupervision
 internal import JSONText
 internal import KeyValueClient
@@ -44,7 +45,8 @@ struct WatchCommand: AsyncParsableCommand {
 
   func run() async throws {
     let range = prefix ? KeyRange.prefix(key.bytes) : .key(key.bytes)
-    let changes = try connection.client().watch(range, from: from.map { Revision($0) })
+    let changes = try connection.client(dialer: Dialer()).watch(
+      range, from: from.map { Revision($0) })
     guard command.isEmpty else {
       let handler = WatchHandler(command, gracePeriod: stop.killAfter.duration, TerminalMonitor()) {
         Environment.current.forHandler(of: $0)

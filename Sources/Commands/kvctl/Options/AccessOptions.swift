@@ -47,59 +47,67 @@ struct AccessOptions: ParsableArguments {
     return try ClusterContext(named: name)
   }
 
-  /// Where to ask; from now on this process encrypts as they need it.
-  func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
+  /// Where to ask; from now on `dialer` encrypts as they need it.
+  func places(_ endpoints: String?, dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
     let saved = try savedContext(beside: endpoints)
     if let saved, authorityFile == nil { Departure.context.withLock { $0 = saved } }
-    return try places(endpoints, in: saved)
+    return try places(endpoints, in: saved, dialer: dialer)
   }
 
   func places(
-    _ endpoints: String?, in saved: ClusterContext?
+    _ endpoints: String?, in saved: ClusterContext?, dialer: Dialer
   ) throws(CommandFailure) -> [Endpoint] {
     // A command that creates or joins a cluster has chosen that cluster's CA by now.
     let hasFlag = (authorityFile ?? certificateFile ?? keyFile) != nil
-    if !Dialing.isEncrypted || hasFlag {
+    if !dialer.isEncrypted || hasFlag {
       let environment = Environment.current
       let certificate = certificateFile ?? environment["QUOIN_CERT"]
       // Scripts pass --cacert to keep kvctl from taking a watch's QUOIN_KEY for a file.
       let inheritsKey = !hasFlag || certificate != nil
       let key = keyFile ?? (inheritsKey ? environment.keyFile : nil)
       if let saved, authorityFile == nil {
-        try saved.activate(certificate: certificate, key: key)
+        try saved.activate(certificate: certificate, key: key, dialer: dialer)
       } else {
-        try Dialing.encrypt(
+        try dialer.encrypt(
           authority: authorityFile ?? environment["QUOIN_CACERT"], certificate: certificate,
           key: key)
       }
     }
-    return try ConnectionOptions.places(endpoints ?? saved?.urls.joined(separator: ","))
+    return try ConnectionOptions.places(
+      endpoints ?? saved?.urls.joined(separator: ","), dialer: dialer)
   }
 
-  /// The endpoints to use. Also selects the credentials of this process.
-  func resolve(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
-    try checkingVIP(resolveWithoutVIPCheck(endpoints), given: endpoints)
+  /// The endpoints to use. Also selects the credentials of `dialer`.
+  func resolve(_ endpoints: String?, dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
+    try checkingVIP(
+      resolveWithoutVIPCheck(endpoints, dialer: dialer), given: endpoints, dialer: dialer)
   }
 
   /// The result of the VIP check, which a command may need several times.
   private static let checked = Mutex<[[Endpoint]: [Endpoint]]>([:])
 
   /// `found` without a VIP that another cluster may hold, unless the user has chosen the endpoints.
-  func checkingVIP(_ found: [Endpoint], given: String?) throws(CommandFailure) -> [Endpoint] {
+  func checkingVIP(_ found: [Endpoint], given: String?, dialer: Dialer) throws(CommandFailure)
+    -> [Endpoint]
+  {
     guard try savedContext(beside: given) == nil,
       try ConnectionOptions.named(given ?? Environment.current["QUOIN_ENDPOINTS"]) == nil
     else { return found }
     if let known = Self.checked.withLock({ $0[found] }) { return known }
-    let usable = try VIPCheck(found, sockets: ListeningSocket.all()).run { Terminal.complain($0) }
+    let usable = try VIPCheck(found, sockets: ListeningSocket.all()).run(dialer: dialer) {
+      Terminal.complain($0)
+    }
     Self.checked.withLock { $0[found] = usable }
     return usable
   }
 
-  func resolveWithoutVIPCheck(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
-    let places = try places(endpoints)
-    if ClientCredentials.ofProcess == nil {
-      ClientCredentials.ofProcess = try SignIn.credentials(user, places)
-      ClientCredentials.reloadOfProcess { [user] in SignIn.reloaded(user, places) }
+  func resolveWithoutVIPCheck(_ endpoints: String?, dialer: Dialer) throws(CommandFailure)
+    -> [Endpoint]
+  {
+    let places = try places(endpoints, dialer: dialer)
+    if dialer.credentials.current == nil {
+      dialer.credentials.current = try SignIn.credentials(user, places)
+      dialer.credentials.setSource { [user] in SignIn.reloaded(user, places) }
     }
     return places
   }

@@ -28,28 +28,30 @@ struct ConnectionOptions: ParsableArguments {
 
   @OptionGroup var access: AccessOptions
 
-  func resolved() throws(CommandFailure) -> [Endpoint] { try access.resolve(endpoints) }
+  func resolved(dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
+    try access.resolve(endpoints, dialer: dialer)
+  }
 
   /// Includes a VIP that another cluster holds, for commands that report on that.
-  func resolvedWithoutVIPCheck() throws(CommandFailure) -> [Endpoint] {
-    try access.resolveWithoutVIPCheck(endpoints)
+  func resolvedWithoutVIPCheck(dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
+    try access.resolveWithoutVIPCheck(endpoints, dialer: dialer)
   }
 
   /// The endpoints given, or found in the environment, or those of this machine.
-  static func places(_ endpoints: String?) throws(CommandFailure) -> [Endpoint] {
+  static func places(_ endpoints: String?, dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
     let sockets = ListeningSocket.all()
     let named = try named(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
     let found = named ?? Self.usual(sockets)
     // Another cluster, with another CA, may hold the VIP.
     let nodes = named ?? VIPCheck(found, sockets: sockets).nodes
-    Dialing.encrypt(asNodesAt: nodes.isEmpty ? found : nodes, sockets)
-    if named == nil, !Dialing.isEncrypted, InstalledNode.isOutOfReach {
+    dialer.encrypt(asNodesAt: nodes.isEmpty ? found : nodes, sockets)
+    if named == nil, !dialer.isEncrypted, InstalledNode.isOutOfReach {
       Departure.hint.withLock { $0 = "on a member, run kvctl as root, or use kvctl login URL" }
     }
-    if found.contains(where: \.isSecure), !Dialing.isEncrypted {
-      Dialing.encrypt(ClientCertificates(ClientEncryption()))
+    if found.contains(where: \.isSecure), !dialer.isEncrypted {
+      dialer.encrypt(ClientCertificates(ClientEncryption()))
     }
-    return Dialing.secured(found)
+    return dialer.secured(found)
   }
 
   static func named(_ text: String?) throws(CommandFailure) -> [Endpoint]? {
@@ -89,8 +91,9 @@ struct ConnectionOptions: ParsableArguments {
     return installed.isEmpty ? Endpoint.localCluster : installed
   }
 
-  func configuration() throws(CommandFailure) -> ClientConfiguration {
-    var configuration = ClientConfiguration(toward: try resolved(), deadline: timeout.duration)
+  func configuration(dialer: Dialer) throws(CommandFailure) -> ClientConfiguration {
+    var configuration = ClientConfiguration(
+      toward: try resolved(dialer: dialer), deadline: timeout.duration, dialer: dialer)
     configuration.onOutage = { error in
       Terminal.complain(
         error.map { "retrying: \($0.message)" } ?? "the cluster is responding again")
@@ -98,7 +101,9 @@ struct ConnectionOptions: ParsableArguments {
     return configuration
   }
 
-  func client() throws(CommandFailure) -> KeyValueClient { KeyValueClient(try configuration()) }
+  func client(dialer: Dialer) throws(CommandFailure) -> KeyValueClient {
+    KeyValueClient(try configuration(dialer: dialer))
+  }
 }
 
 /// A length of time as people write it.

@@ -19,7 +19,8 @@ struct AuthCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let (status, document) = try await connection.client().authenticationDocument()
+      let (status, document) = try await connection.client(dialer: Dialer())
+        .authenticationDocument()
       var printer = Printer()
       if output.format == .json {
         try printer.line(document)
@@ -50,17 +51,18 @@ struct AuthCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let client = try connection.client()
+      let dialer = Dialer()
+      let client = try connection.client(dialer: dialer)
       let hasRoot = try await client.users().contains { $0.name == "root" }
       let password = hasRoot ? nil : try SignIn.newPassword(of: "root", passwordFile)
       try await client.enableAuthentication(rootPassword: password)
       if let password {
         // So that whoever closed the door is not left outside.
-        var configuration = try connection.configuration()
+        var configuration = try connection.configuration(dialer: dialer)
         configuration.credentials = .password(user: "root", password: password)
         let token = try await KeyValueClient(configuration).signIn(
           user: "root", password: password)
-        try LoginFile.keep(token, for: try connection.resolvedWithoutVIPCheck())
+        try LoginFile.keep(token, for: try connection.resolvedWithoutVIPCheck(dialer: dialer))
       }
       Terminal.write("authentication is enabled: use kvctl login, or --user NAME\n", to: .error)
     }
@@ -79,7 +81,7 @@ struct AuthCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().disableAuthentication()
+      try await connection.client(dialer: Dialer()).disableAuthentication()
     }
   }
 }

@@ -53,7 +53,8 @@ struct CACommand: AsyncParsableCommand {
     @OptionGroup var place: ClusterDirectory
 
     func run() throws {
-      let authority = try CARotation(in: place.ofMember, monitor: SilentMonitor()).current()
+      let authority = try CARotation(in: place.ofMember, monitor: SilentMonitor(), dialer: Dialer())
+        .current()
       guard file != "-" else {
         return try Printer.print(authority.exportText.split(separator: "\n").map(String.init))
       }
@@ -101,7 +102,8 @@ struct CACommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-      let rotation = try CARotation(in: place.ofMember, monitor: TerminalMonitor())
+      let rotation = try CARotation(
+        in: place.ofMember, monitor: TerminalMonitor(), dialer: Dialer())
       let again = "kvctl ca rotate --finish" + place.option
       if finish { return try await complete(rotation) }
       guard compromised else {

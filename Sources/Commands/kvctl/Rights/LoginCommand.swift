@@ -74,16 +74,18 @@ struct LoginCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
+    let dialer = Dialer()
     let context = try await newContext()
     let endpoints =
-      try context.map { try connection.access.places(nil, in: $0) }
-      ?? connection.access.places(connection.endpoints)
+      try context.map { try connection.access.places(nil, in: $0, dialer: dialer) }
+      ?? connection.access.places(connection.endpoints, dialer: dialer)
     let (name, password) = try SignIn.nameAndPassword(connection.access.user ?? user ?? "root")
     let usable =
       try context == nil
-      ? connection.access.checkingVIP(endpoints, given: connection.endpoints) : endpoints
+      ? connection.access.checkingVIP(endpoints, given: connection.endpoints, dialer: dialer)
+      : endpoints
     var configuration = ClientConfiguration(
-      toward: usable, deadline: connection.timeout.duration)
+      toward: usable, deadline: connection.timeout.duration, dialer: dialer)
     configuration.credentials = .password(user: name, password: password)
     let token = try await KeyValueClient(configuration).signIn(user: name, password: password)
     try LoginFile.keep(token, for: endpoints)
@@ -99,7 +101,7 @@ struct LoginCommand: AsyncParsableCommand {
     let name = connection.access.context ?? first.host
     var trust = ClusterContext.Trust.system
     if let file = connection.access.authorityFile {
-      trust = .given(try Dialing.text(file))
+      trust = .given(try TextInput.contents(of: file))
     } else if first.isSecure {
       trust = try await ClusterContext.Trust(at: first, fingerprint: fingerprint, confirm: confirm)
     }
@@ -132,7 +134,8 @@ struct LogoutCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    try LoginFile.keep(nil, for: try connection.access.places(connection.endpoints))
+    try LoginFile.keep(
+      nil, for: try connection.access.places(connection.endpoints, dialer: Dialer()))
     guard let context = try connection.access.savedContext(beside: connection.endpoints),
       context.name == ClusterContext.current
     else { return }

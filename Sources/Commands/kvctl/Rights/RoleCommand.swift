@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import BinaryCodec
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct RoleCommand: AsyncParsableCommand {
@@ -24,7 +25,7 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let (roles, document) = try await connection.client().rolesDocument()
+      let (roles, document) = try await connection.client(dialer: Dialer()).rolesDocument()
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(document)
@@ -65,7 +66,7 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().addRole(name)
+      try await connection.client(dialer: Dialer()).addRole(name)
     }
   }
 
@@ -81,7 +82,7 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().removeRole(name)
+      try await connection.client(dialer: Dialer()).removeRole(name)
     }
   }
 
@@ -104,7 +105,8 @@ struct RoleCommand: AsyncParsableCommand {
         throw CommandFailure(
           "the permission must be read, write or readwrite, not '\(access)'", status: .usage)
       }
-      try await connection.client().grantPermission(access, on: keys.range, toRole: name)
+      try await connection.client(dialer: Dialer()).grantPermission(
+        access, on: keys.range, toRole: name)
       if keys.range.end == .single, let last = keys.key.bytes.last, "*/".utf8.contains(last) {
         Terminal.complain(
           "this grants access to one key only; for all keys that begin with a prefix, pass "
@@ -128,7 +130,7 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().revokePermission(on: keys.range, fromRole: name)
+      try await connection.client(dialer: Dialer()).revokePermission(on: keys.range, fromRole: name)
     }
   }
 }

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct UsersCommand: AsyncParsableCommand {
@@ -23,7 +24,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let (users, document) = try await connection.client().usersDocument()
+      let (users, document) = try await connection.client(dialer: Dialer()).usersDocument()
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(document)
@@ -62,7 +63,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let client = try connection.client()
+      let client = try connection.client(dialer: Dialer())
       let password = noPassword ? nil : try SignIn.newPassword(of: name, passwordFile)
       try await client.addUser(name, password: password, roles: role)
     }
@@ -80,7 +81,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().removeUser(name)
+      try await connection.client(dialer: Dialer()).removeUser(name)
     }
   }
 
@@ -98,7 +99,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let client = try connection.client()
+      let client = try connection.client(dialer: Dialer())
       try await client.setPassword(SignIn.newPassword(of: name, passwordFile), ofUser: name)
     }
   }
@@ -116,7 +117,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().grantRole(role, toUser: name)
+      try await connection.client(dialer: Dialer()).grantRole(role, toUser: name)
     }
   }
 
@@ -133,7 +134,7 @@ struct UsersCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().revokeRole(role, fromUser: name)
+      try await connection.client(dialer: Dialer()).revokeRole(role, fromUser: name)
     }
   }
 }

@@ -36,7 +36,7 @@ struct AddressAdd: AsyncParsableCommand {
     var definition = AddressDefinition()
     definition.set("address", address)
     try options.apply(to: &definition)
-    try await definition.add(connection, isConfirmed: yes)
+    try await definition.add(connection, isConfirmed: yes, dialer: Dialer())
   }
 }
 
@@ -58,7 +58,7 @@ struct AddressSet: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let client = try connection.client()
+    let client = try connection.client(dialer: Dialer())
     let wanted = try AddressDefinition.address(address)
     guard
       let old = try await client.serviceAddresses().addresses.first(where: { $0.address == wanted })
@@ -76,8 +76,8 @@ struct AddressSet: AsyncParsableCommand {
 extension AddressDefinition {
   /// Stores it, and says what that replaces. On a terminal it asks first; elsewhere it rejects a
   /// definition that would destroy another service.
-  func add(_ connection: ConnectionOptions, isConfirmed: Bool) async throws {
-    let client = try connection.client()
+  func add(_ connection: ConnectionOptions, isConfirmed: Bool, dialer: Dialer) async throws {
+    let client = try connection.client(dialer: dialer)
     let address = try Self.address(self["address"] ?? "")
     var old: AddressDefinition?
     var destroyed: String?

@@ -38,7 +38,8 @@ struct AddressCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-      let (list, document) = try await connection.client().serviceAddressesDocument()
+      let (list, document) = try await connection.client(dialer: Dialer())
+        .serviceAddressesDocument()
       var printer = Printer()
       switch output.format {
       case .json: try printer.line(document)
@@ -65,7 +66,8 @@ struct AddressCommand: AsyncParsableCommand {
 
     func run() async throws {
       let address = try AddressDefinition.address(address)
-      try await connection.client().removeServiceAddress(address, ifUnknown: .sendAgain)
+      try await connection.client(dialer: Dialer()).removeServiceAddress(
+        address, ifUnknown: .sendAgain)
     }
   }
 
@@ -86,7 +88,7 @@ struct AddressCommand: AsyncParsableCommand {
 
     func run() async throws {
       let address = try AddressDefinition.address(address)
-      let client = try connection.client()
+      let client = try connection.client(dialer: Dialer())
       try await client.moveServiceAddress(address, to: NodeID(to.number), ifUnknown: .sendAgain)
       var found: ServiceAddressList.Address?
       func isThere(_ list: ServiceAddressList) -> Bool {
@@ -126,7 +128,7 @@ struct AddressHistoryCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let list = try await connection.client().serviceAddresses()
+    let list = try await connection.client(dialer: Dialer()).serviceAddresses()
     let found = list.addresses.filter { $0.address == name || $0.name == name }
     guard !found.isEmpty else {
       throw CommandFailure(

@@ -52,10 +52,10 @@ struct BalancerCommand: AsyncParsableCommand {
 
   /// Changes every balancer of that name.
   fileprivate static func change(
-    _ name: String, _ connection: ConnectionOptions,
+    _ name: String, _ connection: ConnectionOptions, dialer: Dialer,
     _ edit: (inout AddressDefinition) throws -> Void
   ) async throws {
-    let client = try connection.client()
+    let client = try connection.client(dialer: dialer)
     let found = try await client.serviceAddresses().addresses
       .filter { [$0.name, $0.address].contains(name) && $0.definition["port"] != nil }
     guard !found.isEmpty else {
@@ -100,7 +100,7 @@ struct BalancerCommand: AsyncParsableCommand {
       definition.set("port", UInt64(place.port))
       definition.set("protocol", udp ? "udp" : "tcp")
       backends.apply(to: &definition)
-      try await definition.add(connection, isConfirmed: yes)
+      try await definition.add(connection, isConfirmed: yes, dialer: Dialer())
     }
   }
 
@@ -116,7 +116,9 @@ struct BalancerCommand: AsyncParsableCommand {
     @OptionGroup var backends: Backends
     @OptionGroup var connection: ConnectionOptions
 
-    func run() async throws { try await BalancerCommand.change(name, connection, backends.apply) }
+    func run() async throws {
+      try await BalancerCommand.change(name, connection, dialer: Dialer(), backends.apply)
+    }
   }
 
   struct Drain: AsyncParsableCommand {
@@ -135,7 +137,7 @@ struct BalancerCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await BalancerCommand.change(name, connection) { definition in
+      try await BalancerCommand.change(name, connection, dialer: Dialer()) { definition in
         let all = (definition["backends"] ?? "").split(separator: ",").compactMap(
           Balancer.Backend.init)
         guard let wanted = Balancer.Backend(backend)?.endpoint,
@@ -163,7 +165,7 @@ struct BalancerCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let list = try await connection.client().serviceAddresses()
+      let list = try await connection.client(dialer: Dialer()).serviceAddresses()
       for address in list.addresses where address.definition["port"] != nil {
         let definition = try AddressDefinition(address)
         let health = list.nodes.first { $0.id == address.holder }?.health

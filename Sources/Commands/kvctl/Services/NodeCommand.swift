@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClusterAdmin
 internal import KeyValueClient
 
 struct NodeCommand: AsyncParsableCommand {
@@ -22,7 +23,7 @@ struct NodeCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      let client = try connection.client()
+      let client = try connection.client(dialer: Dialer())
       let members = try await client.members().members
       guard members.contains(where: { $0.id.number == id.number }) else {
         throw CommandFailure("node \(id) is not a member: see kvctl member ls", status: .negative)
@@ -51,7 +52,8 @@ struct NodeCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-      try await connection.client().undrainMember(NodeID(id.number), ifUnknown: .sendAgain)
+      try await connection.client(dialer: Dialer()).undrainMember(
+        NodeID(id.number), ifUnknown: .sendAgain)
     }
   }
 }
@@ -73,7 +75,7 @@ struct EndpointsCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
-    let client = try connection.client()
+    let client = try connection.client(dialer: Dialer())
     var printer = Printer()
     guard watch else {
       for address in try await addresses(client) { try printer.line(address) }

@@ -110,7 +110,7 @@ struct SnapshotRestore: AsyncParsableCommand {
     try printer.flush()
     // The first member's restore has checked this, and that member may be running by now.
     if restoreId == nil {
-      if !newCluster { try await warnOfRunningMembers(of: source.descriptor) }
+      if !newCluster { try await warnOfRunningMembers(of: source.descriptor, dialer: Dialer()) }
       if let warning = BackedUpState.offSiteWarning(directory: nil, command: nil) {
         Terminal.complain(warning)
       }
@@ -123,8 +123,8 @@ struct SnapshotRestore: AsyncParsableCommand {
   }
 
   /// Only a warning, because this command starts no node and replaces no data.
-  private func warnOfRunningMembers(of snapshot: SnapshotDescriptor) async throws {
-    try await MemberSurvey(probing: snapshot.membership).requireStopped(
+  private func warnOfRunningMembers(of snapshot: SnapshotDescriptor, dialer: Dialer) async throws {
+    try await MemberSurvey(probing: snapshot.membership, dialer: dialer).requireStopped(
       in: { $0.number == snapshot.cluster.number }, advice: nil, monitor: TerminalMonitor())
   }
 

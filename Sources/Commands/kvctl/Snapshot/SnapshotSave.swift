@@ -34,7 +34,8 @@ struct SnapshotSave: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let endpoints = try access.resolve(endpoints)
+    let dialer = Dialer()
+    let endpoints = try access.resolve(endpoints, dialer: dialer)
     // Before the snapshot is taken: a FILE that cannot be written costs nobody anything.
     let destination = try file.map { path throws(CommandFailure) in try Destination(path) }
     // Not earlier: opening a FIFO waits for its reader, and Ctrl-C must end that.
@@ -43,25 +44,27 @@ struct SnapshotSave: AsyncParsableCommand {
       try SnapshotTarget(place, monitor: TerminalMonitor())
     }
     do {
-      try await save(to: target, from: endpoints)
+      try await save(to: target, from: endpoints, dialer: dialer)
     } catch {
       target?.cancel()
       throw error
     }
   }
 
-  private func save(to target: SnapshotTarget?, from endpoints: [Endpoint]) async throws {
+  private func save(to target: SnapshotTarget?, from endpoints: [Endpoint], dialer: Dialer)
+    async throws
+  {
     // The most that a node lets a request wait, and time for its answer.
     let reply = min(timeout.duration, .seconds(100))
     let client = KeyValueClient(
-      ClientConfiguration(toward: endpoints, deadline: reply, replyTimeout: reply))
+      ClientConfiguration(toward: endpoints, deadline: reply, replyTimeout: reply, dialer: dialer))
     let (request, bytes) = try await SnapshotRequest.made(
       by: client, within: timeout.duration, monitor: TerminalMonitor())
     guard let target else { return try tell(request, bytes) }
     // All nodes have the snapshot, or will in a moment.
     let probeTimeout = min(timeout.duration, .milliseconds(1500))
-    let sources = try await ClusterView.gather(endpoints, timeout: probeTimeout)
-      .endpoints(within: probeTimeout)
+    let sources = try await ClusterView.gather(endpoints, timeout: probeTimeout, dialer: dialer)
+      .endpoints(within: probeTimeout, dialer: dialer)
     let start = ContinuousClock.now
     var download = SnapshotDownload(
       client, request, from: sources, to: target, timeout: min(timeout.duration, .seconds(60)),

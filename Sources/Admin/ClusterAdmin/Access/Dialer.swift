@@ -8,34 +8,41 @@ internal import NIOCore
 internal import NetworkTypes
 internal import Synchronization
 
-/// How this process encrypts what it asks a cluster, wherever the question begins: nodes name each
-/// other without saying so.
-package enum Dialing {
+/// The TLS settings and default credentials of one command's connections. Nodes advertise their
+/// addresses without a scheme, so the dialer decides whether to use TLS.
+///
+/// A command creates one dialer and passes it to every step. It is a class because certificates and
+/// credentials that one step selects must reach later steps, and clients that already exist.
+package final class Dialer: Sendable {
   /// Nil: connections are plain.
-  private static let encryption = Mutex<ClientCertificates?>(nil)
+  private let encryption = Mutex<ClientCertificates?>(nil)
+  package let credentials = DefaultCredentials()
+
+  package init() {}
 
   /// Whether connections are encrypted.
-  package static var isEncrypted: Bool { encryption.withLock { $0 != nil } }
+  package var isEncrypted: Bool { encryption.withLock { $0 != nil } }
 
   /// Encrypts from now on.
-  package static func encrypt(_ chosen: ClientCertificates) { encryption.withLock { $0 = chosen } }
+  package func encrypt(_ chosen: ClientCertificates) { encryption.withLock { $0 = chosen } }
 
   /// What a benchmark needs, which has its own connections.
-  package static var transport: Encryption { Encryption(following: { settings }) }
+  package var transport: Encryption { Encryption(following: { self.settings }) }
 
-  static var settings: ClientEncryption {
+  var settings: ClientEncryption {
     encryption.withLock { $0 }?.current() ?? ClientEncryption()
   }
 
   /// A client of one node.
-  package static func client(_ endpoint: Endpoint, within deadline: Duration) -> KeyValueClient {
+  package func client(_ endpoint: Endpoint, within deadline: Duration) -> KeyValueClient {
     KeyValueClient(
       ClientConfiguration(
-        toward: [endpoint], deadline: deadline, replyTimeout: max(deadline, .seconds(2))))
+        toward: [endpoint], deadline: deadline, replyTimeout: max(deadline, .seconds(2)),
+        dialer: self))
   }
 
-  /// The same endpoints, encrypted if this process encrypts.
-  package static func secured(_ endpoints: [Endpoint]) -> [Endpoint] {
+  /// The same endpoints, encrypted if this dialer encrypts.
+  package func secured(_ endpoints: [Endpoint]) -> [Endpoint] {
     guard isEncrypted else { return endpoints }
     return endpoints.map { endpoint in
       var copy = endpoint
@@ -45,22 +52,16 @@ package enum Dialing {
   }
 
   /// Encrypts as the files say; does nothing without any.
-  package static func encrypt(
+  package func encrypt(
     authority: String?, certificate: String?, key: String?
   ) throws(CommandFailure) {
     guard authority != nil || certificate != nil || key != nil else { return }
     encrypt(try ClientCertificates(authority: authority, certificate: certificate, key: key))
   }
 
-  /// The content of a PEM file.
-  package static func text(_ path: String) throws(CommandFailure) -> String {
-    var input = try TextInput(path, monitor: SilentMonitor())
-    return String(decoding: try input.readAll(limit: 1 << 20), as: UTF8.self)
-  }
-
   /// Encrypts as a node on this machine does, if one of these endpoints is its own: whoever may
   /// read its directory needs to say nothing.
-  package static func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
+  package func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
     guard !isEncrypted else { return }
     let inodes = endpoints.flatMap { Self.sockets(sockets, at: $0) }.map(\.inode)
     guard !inodes.isEmpty, let data = PortOwner.kvnode(of: inodes) else { return }
@@ -84,7 +85,7 @@ package enum Dialing {
   }
 
   /// The same for the node whose data is there, and which runs.
-  package static func encrypt(asNodeIn data: String) {
+  package func encrypt(asNodeIn data: String) {
     let folder = CertificateFolder(in: data)
     guard !isEncrypted, let modes = try? folder.applied().modes, modes.clients != .off,
       let found = try? ClientCertificates(of: folder, at: Date())
@@ -93,7 +94,7 @@ package enum Dialing {
   }
 
   /// The same for a node that is about to start.
-  package static func encrypt(asNodeWillIn data: String) throws(CommandFailure) {
+  package func encrypt(asNodeWillIn data: String) throws(CommandFailure) {
     let folder = CertificateFolder(in: data)
     do {
       guard !isEncrypted, try folder.wanted().clients != .off else { return }
@@ -105,12 +106,14 @@ package enum Dialing {
 }
 
 extension ClientConfiguration {
-  /// As this process encrypts.
+  /// Follows the dialer's certificates and credentials, including later changes to them.
   package init(
-    toward endpoints: [Endpoint], deadline: Duration, replyTimeout: Duration = .seconds(2)
+    toward endpoints: [Endpoint], deadline: Duration, replyTimeout: Duration = .seconds(2),
+    dialer: Dialer
   ) {
     self.init(
-      endpoints: Dialing.secured(endpoints), deadline: deadline, replyTimeout: replyTimeout)
-    encryptionSource = { Dialing.settings }
+      endpoints: dialer.secured(endpoints), deadline: deadline, replyTimeout: replyTimeout)
+    encryptionSource = { dialer.settings }
+    defaultCredentials = dialer.credentials
   }
 }

@@ -1,0 +1,23 @@
+internal import Synchronization
+
+/// Credentials shared by several clients, each of which uses them unless it has its own.
+package final class DefaultCredentials: Sendable {
+  private let stored = Mutex<ClientCredentials?>(nil)
+  private let source = Mutex<(@Sendable () -> ClientCredentials?)?>(nil)
+
+  package init() {}
+
+  package var current: ClientCredentials? {
+    get { stored.withLock { $0 } }
+    set { stored.withLock { $0 = newValue } }
+  }
+
+  /// Sets how `current` is reloaded when a node rejects it. If `reload` returns nil, it is kept.
+  package func setSource(_ reload: @escaping @Sendable () -> ClientCredentials?) {
+    source.withLock { $0 = reload }
+  }
+
+  func reload() {
+    if let newer = source.withLock({ $0?() }) { current = newer }
+  }
+}
