@@ -44,6 +44,8 @@ public struct ClientError: Error, Hashable, Sendable {
   }
 
   public let code: Code
+  /// Declared after `code`, where it occupies padding.
+  private var annotation = Annotation()
   /// One sentence that says what to do.
   public let message: String
   public let outcome: Outcome
@@ -60,6 +62,25 @@ public struct ClientError: Error, Hashable, Sendable {
     self.outcome = outcome
     self.retryable = retryable
     self.leader = leader
+  }
+
+  package init(
+    _ code: Code, _ message: String, outcome: Outcome, retryable: Bool, leader: LeaderHint? = nil,
+    cause: Cause?
+  ) {
+    self.init(code, message, outcome: outcome, retryable: retryable, leader: leader)
+    annotation.cause = cause
+  }
+
+  /// Never encoded. An error that is derived from this one must pass it on.
+  package var cause: Cause? { annotation.cause }
+
+  /// Keeps the cause out of equality and hashing, which depend only on the public properties.
+  private struct Annotation: Hashable {
+    var cause: Cause?
+
+    static func == (_: Self, _: Self) -> Bool { true }
+    func hash(into _: inout Hasher) {}
   }
 
   /// Unlike an outage, this does not end by itself.

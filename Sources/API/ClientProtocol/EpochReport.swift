@@ -62,11 +62,11 @@ extension ClientError {
   /// Retryable, because another of the client's endpoints may belong to the later epoch. The code
   /// is one that released nodes can decode in the response to a forwarded request.
   package static func superseded(_ node: NodeID, remark: String) -> ClientError {
-    ClientError(.stopping, "node \(node.number) \(remark)", outcome: .notApplied, retryable: true)
+    ClientError(
+      .stopping, "node \(node.number) \(remark)", outcome: .notApplied, retryable: true,
+      cause: .superseded)
   }
 
   /// Unlike an outage, this does not end by itself.
-  package var isSuperseded: Bool {
-    code == .stopping && message.contains(NodeStatus.supersededRemark)
-  }
+  package var isSuperseded: Bool { cause == .superseded }
 }

@@ -15,10 +15,13 @@ package struct CommandFailure: Error, CustomStringConvertible {
   package let status: Status
   /// One line with the object, the cause and the next step.
   package let message: String
+  /// The cause of the client error that `message` reports, if any.
+  package let cause: ClientError.Cause?
 
-  package init(_ message: String, status: Status = .failed) {
+  package init(_ message: String, status: Status = .failed, cause: ClientError.Cause? = nil) {
     self.status = status
     self.message = message
+    self.cause = cause
   }
 
   package var description: String { message }

@@ -39,12 +39,13 @@ package struct HeldCommand {
           + "the lock expires")
     }
     let wasLost = await lock.wasLost()
-    let cause = renewalFailure
+    let (cause, error) = (renewalFailure, lock.lease.renewalError)
     try? await lock.release()
     guard !wasLost, !wasCutShort else {
       let event = wasLost ? "was lost" : "could not be renewed in time"
       let effect = wasCutShort ? ", and \(words[0]) was terminated" : " while \(words[0]) ran"
-      throw CommandFailure("the lock \(event)\(effect)\(cause)", status: .negative)
+      throw CommandFailure(
+        "the lock \(event)\(effect)\(cause)", status: .negative, cause: error?.cause)
     }
     return status.shellCode
   }
@@ -53,9 +54,11 @@ package struct HeldCommand {
     while lock.isHeld, StopSignals.pending == nil {
       try await Task.sleep(for: Limits.commandPollInterval)
     }
-    let (isHeld, cause) = (lock.isHeld, renewalFailure)
+    let (isHeld, cause, error) = (lock.isHeld, renewalFailure, lock.lease.renewalError)
     try? await lock.release()
-    guard isHeld else { throw CommandFailure("the lock was lost\(cause)", status: .negative) }
+    guard isHeld else {
+      throw CommandFailure("the lock was lost\(cause)", status: .negative, cause: error?.cause)
+    }
     return 0
   }
 

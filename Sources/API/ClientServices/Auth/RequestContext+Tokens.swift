@@ -53,6 +53,6 @@ extension ClientError {
   fileprivate static func revocationUnconfirmed(_ cause: ClientError) -> ClientError {
     ClientError(
       cause.code, "some tokens may still be valid, so repeat this request: \(cause.message)",
-      outcome: .unknown, retryable: true)
+      outcome: .unknown, retryable: true, cause: cause.cause)
   }
 }

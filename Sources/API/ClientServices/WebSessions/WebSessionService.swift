@@ -202,6 +202,6 @@ extension ClientError {
       cause.code,
       "\(cause.message); \(count) sessions were deleted before the error; repeat the request "
         + "to delete the rest",
-      outcome: .unknown, retryable: cause.retryable, leader: cause.leader)
+      outcome: .unknown, retryable: cause.retryable, leader: cause.leader, cause: cause.cause)
   }
 }

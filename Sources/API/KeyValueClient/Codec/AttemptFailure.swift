@@ -32,20 +32,20 @@ struct AttemptFailure: Error, Sendable {
     isOverload = false
     isFromServer = false
     switch failure {
-    case .notSent(let why):
+    case .notSent(let why, _):
       error = ClientError(
         .connectionLost, "\(why); check that the cluster is running (kvctl status)",
-        outcome: .notApplied, retryable: true)
+        outcome: .notApplied, retryable: true, cause: failure.cause)
     case .tlsRejected(let why):
       // Retryable, because other nodes have other certificates.
       error = ClientError(
         .connectionLost, "TLS handshake with \(endpoint) failed: \(why)", outcome: .notApplied,
-        retryable: true)
+        retryable: true, cause: failure.cause)
       isTLSRejection = true
-    case .lost(let why):
+    case .lost(let why, _):
       error = ClientError(
         .connectionLost, "\(endpoint): \(why), which interrupted the request",
-        outcome: .unknown, retryable: true)
+        outcome: .unknown, retryable: true, cause: failure.cause)
     case .timedOut:
       error = ClientError(
         .timeout, "\(endpoint) did not reply in time",

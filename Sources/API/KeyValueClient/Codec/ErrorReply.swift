@@ -44,11 +44,11 @@ enum ErrorReply {
       return true
     }
     // A code or an outcome that this version does not know promises nothing.
+    let known = ClientError.Code(rawValue: code) ?? .internalError
     return ClientError(
-      ClientError.Code(rawValue: code) ?? .internalError,
-      message.isEmpty ? "refused: \(code)" : message,
+      known, message.isEmpty ? "refused: \(code)" : message,
       outcome: ClientError.Outcome(rawValue: outcome) ?? .unknown, retryable: retryable,
-      leader: leader)
+      leader: leader, cause: ClientError.Cause(decoding: message, code: known))
   }
 
   private static func hint(_ scanner: inout JSONScanner) throws(JSONFault) -> LeaderHint? {

@@ -203,7 +203,7 @@ extension KeyValueClient {
         connection.close()
       }
     } catch {
-      throw error as? ExchangeFailure ?? .lost(error.inFewWords)
+      throw error as? ExchangeFailure ?? .lost(error.inFewWords, cause: error.tlsCause)
     }
   }
 
@@ -259,20 +259,17 @@ extension Connection {
     } catch let failure as ExchangeFailure {
       throw failure
     } catch {
-      throw .lost(error.inFewWords)
+      throw .lost(error.inFewWords, cause: error.tlsCause)
     }
   }
 }
 
 extension AttemptFailure {
   /// Whether the write might be taken without its name: the cluster's level is too low, the node is
-  /// of release 67a7e5d, or there is no room for another name. Only the text tells that from a node
-  /// that has too much to do.
+  /// of release 67a7e5d, or there is no room for another name.
   fileprivate var mayBeOfName: Bool {
     guard isFromServer, error.outcome == .notApplied else { return false }
-    return error.code == .internalError
-      || [.overloaded, .badRequest].contains(error.code)
-        && error.message.contains("Idempotency-Key")
+    return error.code == .internalError || error.cause == .idempotencyKey
   }
 }
 
@@ -303,7 +300,7 @@ extension Effect {
     case .read:
       return ClientError(
         last.code, last.message, outcome: .notApplied, retryable: last.retryable,
-        leader: last.leader)
+        leader: last.leader, cause: last.cause)
     case .write where isUnknown && last.outcome != .applied,
       .named where isUnknown && last.outcome != .applied:
       // A server that does not know says so itself.
@@ -311,7 +308,7 @@ extension Effect {
       let advice = "; the write may have been applied: check its result before retrying"
       return ClientError(
         last.code, last.message + (isSaid ? "" : advice), outcome: .unknown, retryable: false,
-        leader: last.leader)
+        leader: last.leader, cause: last.cause)
     case .write, .named: return last
     }
   }

@@ -20,8 +20,9 @@ package final class Connection: Sendable {
     connect(endpoint, on: group, timeout: timeout, encryption: encryption)
       .flatMapErrorThrowing { error in
         let cause = (error as? DialError)?.cause ?? error
-        if let why = cause.tlsRejection { throw ExchangeFailure.tlsRejected(why) }
-        throw ExchangeFailure.notSent("cannot connect to \(endpoint): \(cause.inFewWords)")
+        if let rejection = cause.tlsRejection { throw rejection }
+        throw ExchangeFailure.notSent(
+          "cannot connect to \(endpoint): \(cause.inFewWords)", cause: cause.tlsCause)
       }
   }
 

@@ -31,7 +31,7 @@ final class ConnectionPool: Sendable {
     } catch let failure as ExchangeFailure {
       throw failure
     } catch {
-      throw .notSent(error.inFewWords)
+      throw .notSent(error.inFewWords, cause: error.tlsCause)
     }
   }
 

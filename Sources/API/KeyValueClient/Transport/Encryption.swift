@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Glibc
 internal import NIOCore
 internal import NIOSSL
@@ -80,7 +81,8 @@ package final class Encryption: Sendable {
     }
     if let certificate = settings.certificate {
       guard let key = settings.key else {
-        throw ExchangeFailure.notSent("a client certificate requires its private key")
+        throw ExchangeFailure.notSent(
+          "a client certificate requires its private key", cause: .tlsRejected)
       }
       configuration.certificateChain = try certificates(certificate, "of this client").map {
         .certificate($0)
@@ -99,7 +101,7 @@ package final class Encryption: Sendable {
     _ text: String, _ whose: String
   ) throws(ExchangeFailure) -> [NIOSSLCertificate] {
     guard let found = try? NIOSSLCertificate.fromPEMBytes(Array(text.utf8)), !found.isEmpty else {
-      throw .notSent("the certificate \(whose) is not PEM")
+      throw .notSent("the certificate \(whose) is not PEM", cause: .tlsRejected)
     }
     return found
   }
@@ -138,42 +140,43 @@ private final class HandshakeWatcher: ChannelInboundHandler, RemovableChannelHan
 
 extension Error {
   /// Why a TLS handshake was rejected; nil for any other error, such as a broken connection.
-  var tlsRejection: String? {
+  var tlsRejection: ExchangeFailure? {
     let otherName = "the server's certificate is not valid for this host name or address"
     if let error = self as? NIOSSLExtraError, error == .failedToValidateHostname {
-      return otherName
+      return .tlsRejected(otherName)
     }
-    if case .unableToValidateCertificate? = self as? NIOSSLError { return otherName }
+    if case .unableToValidateCertificate? = self as? NIOSSLError { return .tlsRejected(otherName) }
     // Under TLS 1.3 the server's alert arrives after the client has finished its handshake, as a
     // BoringSSLError. NIOSSL exposes the reason only as text.
     guard self is NIOSSLError || self is BoringSSLError else { return nil }
     let text = "\(self)"
     func mentions(_ reasons: String...) -> Bool { reasons.contains { text.contains($0) } }
     if mentions("WRONG_VERSION_NUMBER", "HTTP_REQUEST") {
-      return "the server does not speak TLS: use http://, and omit the CA and client certificate"
+      return .tlsRejected(
+        "the server does not speak TLS: use http://, and omit the CA and client certificate")
     }
     if mentions("CERTIFICATE_VERIFY_FAILED") {
-      return
+      return .tlsRejected(
         "the server's certificate has expired, or is not signed by a CA that this client trusts: "
-        + Encryption.untrustedAdvice
+          + Encryption.untrustedAdvice)
     }
     if mentions("CERTIFICATE_REQUIRED") {
-      return
+      return .tlsRejected(
         """
         the server requires a client certificate (--cert and --key), or the endpoint is its \
         peer port
-        """
+        """)
     }
     if mentions("ALERT_CERTIFICATE_EXPIRED") {
-      return "the client certificate has expired: replace it (--cert and --key)"
+      return .tlsRejected("the client certificate has expired: replace it (--cert and --key)")
     }
     guard
       mentions(
         "ALERT_UNKNOWN_CA", "ALERT_DECRYPT_ERROR", "ALERT_BAD_CERTIFICATE",
         "ALERT_CERTIFICATE_UNKNOWN", "ALERT_UNSUPPORTED_CERTIFICATE")
     else { return nil }
-    return
+    return .tlsRejected(
       "the server does not accept the client certificate: use a valid one from the cluster's "
-      + "CA or from tls.users"
+        + "CA or from tls.users")
   }
 }

@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Glibc
 internal import NIOCore
 internal import NIOPosix
@@ -15,9 +16,21 @@ extension SocketAddress {
 }
 
 extension Error {
+  /// The kind of TLS failure that this is; nil for any other error, such as a closed connection.
+  var tlsCause: ClientError.Cause? {
+    if let tlsRejection { return tlsRejection.cause }
+    switch self {
+    case let failure as ExchangeFailure: return failure.cause
+    case let error as NIOConnectionError: return error.connectionErrors.first?.error.tlsCause
+    case let error as NIOSSLError where error == .uncleanShutdown: return nil
+    case is NIOSSLError, is BoringSSLError, is NIOSSLExtraError: return .tlsProtocol
+    default: return nil
+    }
+  }
+
   /// Why a connection failed, without the nesting of NIO's errors.
   var inFewWords: String {
-    if let tlsRejection { return tlsRejection }
+    if let tlsRejection { return tlsRejection.description }
     switch self {
     case let error as NIOConnectionError:
       if (error.dnsAError ?? error.dnsAAAAError) != nil, error.connectionErrors.isEmpty {

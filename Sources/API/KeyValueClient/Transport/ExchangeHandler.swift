@@ -95,8 +95,9 @@ final class ExchangeHandler: ChannelDuplexHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    if let why = error.tlsRejection { return end(context, .tlsRejected(why)) }
-    end(context, .lost(error is HTTPParserError ? "the reply is not HTTP" : error.inFewWords))
+    if let rejection = error.tlsRejection { return end(context, rejection) }
+    let why = error is HTTPParserError ? "the reply is not HTTP" : error.inFewWords
+    end(context, .lost(why, cause: error.tlsCause))
   }
 
   func handlerRemoved(context: ChannelHandlerContext) {

@@ -129,8 +129,7 @@ final class LineHandler: ChannelDuplexHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    let rejection = error.tlsRejection.map(ExchangeFailure.tlsRejected)
-    finish(.failure(rejection ?? ExchangeFailure.lost(error.inFewWords)))
+    finish(.failure(error.tlsRejection ?? .lost(error.inFewWords, cause: error.tlsCause)))
     context.close(promise: nil)
   }
 

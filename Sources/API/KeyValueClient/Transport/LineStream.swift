@@ -61,7 +61,8 @@ final class LineStream: Sendable {
     } catch {
       begun.fail(error)
       throw AttemptFailure(
-        .notSent("cannot connect to \(endpoint): \(error.inFewWords)"), at: endpoint)
+        .notSent("cannot connect to \(endpoint): \(error.inFewWords)", cause: error.tlsCause),
+        at: endpoint)
     }
   }
 
@@ -75,7 +76,7 @@ final class LineStream: Sendable {
     } catch let failure as ExchangeFailure {
       throw failure
     } catch {
-      throw .lost(error.inFewWords)
+      throw .lost(error.inFewWords, cause: error.tlsCause)
     }
   }
 

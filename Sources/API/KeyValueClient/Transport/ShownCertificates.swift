@@ -36,7 +36,7 @@ package enum ShownCertificates {
       .connect(host: endpoint.host, port: Int(endpoint.port))
       .whenFailure { shown.fail($0) }
     do { return try await shown.futureResult.get() } catch {
-      throw .notSent("cannot connect to \(endpoint): \(error.inFewWords)")
+      throw .notSent("cannot connect to \(endpoint): \(error.inFewWords)", cause: error.tlsCause)
     }
   }
 }

@@ -128,7 +128,7 @@ struct WatchFeed: Sendable {
       let error = isLasting ? last : outage.cause(of: failure).error
       throw ClientError(
         error.code, error.message, outcome: .notApplied, retryable: error.retryable,
-        leader: error.leader)
+        leader: error.leader, cause: error.cause)
     }
     itinerary.advance(hint: nil)
     // The first other node is asked at once: where one has failed, the next one serves.

@@ -108,7 +108,7 @@ package struct CARotation {
         throw CommandFailure(
           "cannot update the CA of node \(member.id.number): \(cause). All members must be "
             + "updated; start, upgrade or remove that node, and repeat the command",
-          status: CommandFailure.Status(error))
+          status: CommandFailure.Status(error), cause: error.cause)
       }
     }
   }
@@ -178,11 +178,12 @@ package struct CARotation {
       file = stored.file
     }
     do throws(ClientError) { try await cluster.revokeTokens() } catch {
-      let isOld = error.code == .notFound && error.message.contains("no such path")
+      let isOld = error.cause == .unknownRoute
       throw CommandFailure(
         "cannot invalidate the login tokens: "
           + (isOld ? "node \(own.id) runs an older version of Quoin; upgrade it" : error.message)
-          + "; then run kvctl ca rotate --finish again", status: CommandFailure.Status(error))
+          + "; then run kvctl ca rotate --finish again", status: CommandFailure.Status(error),
+        cause: error.cause)
     }
     try folder.record(nil)
     return file

@@ -39,7 +39,7 @@ package struct Admission {
       throw CommandFailure(
         "no node responds at \(endpoint); start kvnode there first, with an empty data "
           + "directory and node.id \(node.number); if it is running, check its log for the "
-          + "listen address (\(error.message))", status: .unavailable)
+          + "listen address (\(error.message))", status: .unavailable, cause: error.cause)
     }
   }
 

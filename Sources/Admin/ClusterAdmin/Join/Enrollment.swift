@@ -35,7 +35,7 @@ package struct Enrollment {
       shown = try await ShownCertificates.ask(
         issuer, serverName: Authority.clusterName, within: timeout)
     } catch {
-      guard case .notSent(let reason) = error else { throw error }
+      guard case .notSent(let reason, _) = error else { throw error }
       throw CommandFailure(
         "\(reason). The node that issued the token must be running and reachable from here",
         status: .unavailable)

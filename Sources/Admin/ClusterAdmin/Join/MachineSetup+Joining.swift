@@ -55,7 +55,7 @@ extension MachineSetup {
     let cluster = try member()
     let membership: MembershipAnswer
     do throws(ClientError) { membership = try await cluster.members() } catch {
-      guard error.message.contains("speaks TLS") else { throw error }
+      guard error.cause == .tlsRequired else { throw error }
       throw CommandFailure(
         "this cluster uses TLS, so --join requires a token; run kvctl member token on a member",
         status: .usage)

@@ -33,7 +33,7 @@ package final class SetupTransaction {
         throw error
       }
       let cause = failure.message.replacing("; nothing was changed", with: "")
-      throw CommandFailure("\(cause); \(outcome)", status: failure.status)
+      throw CommandFailure("\(cause); \(outcome)", status: failure.status, cause: failure.cause)
     }
   }
 

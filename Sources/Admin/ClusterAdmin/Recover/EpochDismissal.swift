@@ -17,6 +17,8 @@ package struct EpochDismissal {
     package var skipped: [String] = []
     /// One sentence for each member that responded with an error.
     package var failed: [String] = []
+    /// Whether one of those members rejected a plaintext request.
+    package var requiresTLS = false
   }
 
   private enum Response: Sendable {
@@ -52,6 +54,7 @@ package struct EpochDismissal {
         try await dialer.client(endpoint, within: timeout).dismiss(epoch)
         outcome.dismissed.append(report.node)
       } catch {
+        if error.cause == .tlsRequired { outcome.requiresTLS = true }
         outcome.failed.append("node \(report.node.number) at \(endpoint): \(error.message)")
       }
     }
@@ -215,7 +218,7 @@ package struct EpochDismissal {
       return CommandFailure(
         "\(endpoint): \(error.message); nothing was changed"
           + advice(after: error),
-        status: CommandFailure.Status(error))
+        status: CommandFailure.Status(error), cause: error.cause)
     }
     let asked = responses.map(\.endpoint.description).joined(separator: ", ")
     return CommandFailure(
@@ -238,6 +241,7 @@ package struct EpochDismissal {
     if let responder, responder != cluster {
       outcome.skipped.append("\(name) is in \(responder.fullName), and was left as it is")
     } else if case .failure(let error, _)? = response, responder != nil || !error.isSilence {
+      if error.cause == .tlsRequired { outcome.requiresTLS = true }
       outcome.failed.append(
         "\(name): \(error.message)" + advice(after: error))
     } else {

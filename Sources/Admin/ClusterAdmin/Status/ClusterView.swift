@@ -70,7 +70,7 @@ extension ClusterView {
     let warnings = try await checkIdentities(endpoints, results, identities)
     guard var view = ClusterView(answers) else {
       for case .failure(let error) in results where error.isSuperseded {
-        throw CommandFailure(error.message, status: .unavailable)
+        throw CommandFailure(error.message, status: .unavailable, cause: error.cause)
       }
       for (endpoint, result) in zip(endpoints, results) {
         guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
@@ -86,7 +86,8 @@ extension ClusterView {
       }
       // A node that refuses, or that is not trusted, is there all the same.
       for case .failure(let error) in results where !error.isSilence {
-        throw CommandFailure(error.message, status: CommandFailure.Status(error))
+        throw CommandFailure(
+          error.message, status: CommandFailure.Status(error), cause: error.cause)
       }
       let asked = endpoints.map(\.description).joined(separator: ", ")
       let advice =
@@ -161,7 +162,7 @@ extension ClusterView {
 extension ClientError {
   /// Whether nothing responded. A TLS failure is a response.
   var isSilence: Bool {
-    [.connectionLost, .timeout].contains(code) && !message.contains("certificate")
-      && !message.contains("TLS") && !message.hasPrefix("cannot verify the credentials")
+    [.connectionLost, .timeout].contains(code)
+      && ![.tlsRejected, .tlsProtocol, .credentialsUnverified].contains(cause)
   }
 }

@@ -75,7 +75,8 @@ package struct EtcdImport: Sendable {
   private static func unreachable(_ endpoint: Endpoint, _ error: ClientError) -> CommandFailure {
     CommandFailure(
       "cannot connect to etcd at \(endpoint): \(error.message). etcd must be 3.4 or newer; "
-        + "for TLS, specify --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable)
+        + "for TLS, specify --etcd-cacert, --etcd-cert and --etcd-key", status: .unavailable,
+      cause: error.cause)
   }
 
   /// A round number, and so far ahead that etcd does not get there while it is followed.

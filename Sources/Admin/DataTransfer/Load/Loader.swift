@@ -65,7 +65,9 @@ package struct Loader: ~Copyable {
       statePath == nil
       ? "it is safe to repeat the load"
       : "repeat the command to resume after record \(Figures.grouped(ledger.prefix.records))"
-    throw CommandFailure("\(problem.message); \(ledger.account); \(advice)", status: problem.status)
+    throw CommandFailure(
+      "\(problem.message); \(ledger.account); \(advice)", status: problem.status,
+      cause: problem.cause)
   }
 
   /// What stopped it before the end of the input, if not the user.
@@ -121,7 +123,7 @@ package struct Loader: ~Copyable {
     CommandFailure(
       "record \(record.number + 1), \(EscapedText.string(record.key.prefix(60))): "
         + "\(error.code.rawValue): \(error.message)",
-      status: CommandFailure.Status(error))
+      status: CommandFailure.Status(error), cause: error.cause)
   }
 
   private mutating func report() throws(CommandFailure) {

@@ -82,7 +82,8 @@ struct LeaseKeep: AsyncParsableCommand {
     await held.untilLost()
     if let error = held.renewalError, error.code != .leaseNotFound {
       throw CommandFailure(
-        "lease \(lease.id.number) could not be renewed in time: \(error.message)", status: .negative
+        "lease \(lease.id.number) could not be renewed in time: \(error.message)",
+        status: .negative, cause: error.cause
       )
     }
     throw CommandFailure("lease \(lease.id.number) has expired or was revoked", status: .negative)

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import ClientProtocol
 internal import ClusterAdmin
 internal import RaftTypes
 
@@ -46,7 +47,9 @@ struct RecoverDismiss: AsyncParsableCommand {
     }
     for sentence in outcome.skipped { Terminal.complain(sentence) }
     guard outcome.failed.isEmpty else {
-      throw CommandFailure("not dismissed on " + outcome.failed.joined(separator: "; "))
+      throw CommandFailure(
+        "not dismissed on " + outcome.failed.joined(separator: "; "),
+        cause: outcome.requiresTLS ? .tlsRequired : nil)
     }
   }
 }

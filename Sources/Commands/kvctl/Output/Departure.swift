@@ -25,8 +25,8 @@ enum Departure {
         + "--context \(context.name); to use another cluster, run kvctl context unset")
   }
 
-  private static func complain(_ message: String) {
-    let hint = message.contains("speaks TLS") ? hint.withLock(\.self) : nil
+  private static func complain(_ message: String, cause: ClientError.Cause? = nil) {
+    let hint = cause == .tlsRequired ? hint.withLock(\.self) : nil
     Terminal.complain(
       hint.map { "this node requires TLS: \($0)" } ?? advice(message, in: context.withLock(\.self)))
   }
@@ -34,13 +34,13 @@ enum Departure {
   static func leave(_ error: any Error) -> Never {
     switch error {
     case let failure as CommandFailure:
-      complain(failure.message)
+      complain(failure.message, cause: failure.cause)
       exit(failure.status.rawValue)
     case let fault as CertificateFault:
       Terminal.complain(fault.description)
       exit(Status.failed.rawValue)
     case let error as ClientError:
-      complain("\(error.code.rawValue): \(error.message)")
+      complain("\(error.code.rawValue): \(error.message)", cause: error.cause)
       exit(Status(error).rawValue)
     case let failure as ExchangeFailure:
       complain("\(failure); check that the cluster is running (kvctl status)")

@@ -102,7 +102,7 @@ struct Call: Sendable {
     return .failed(
       ClientError(
         error.code, error.message, outcome: .unknown, retryable: error.retryable,
-        leader: error.leader))
+        leader: error.leader, cause: error.cause))
   }
 
   /// Rejects an operator's move of a voter that every quorum needs: after a typo, no leader could

@@ -227,11 +227,11 @@ struct Bootstrap: Sendable {
 
   /// A client's advice is for kvctl, and so is left out.
   private static func cause(of error: any Error) -> String {
-    guard let message = (error as? ClientError)?.message else { return "\(error)" }
-    guard !message.contains("certificate") else {
+    guard let error = error as? ClientError else { return "\(error)" }
+    guard error.cause != .tlsRejected else {
       return "TLS failed; check that all replicas have the same cluster.secret and correct clocks"
     }
-    return String(message.prefix { $0 != ";" })
+    return String(error.message.prefix { $0 != ";" })
   }
 
   /// Adds this replica as a voter if a running cluster lacks it, and returns once it has its place.
