@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# How the scripts build: docs/decisions/0008-one-build.md. Sourced by common.sh, never run.
+# Build functions (docs/decisions/0008-one-build.md). Sourced by common.sh, never run.
 #
-# SwiftPM works in a directory that all of a user's checkouts share, so the dependencies are compiled
-# once. The results are copied into the checkout, where a build of another one cannot change them.
+# All of a user's checkouts share one SwiftPM scratch directory, so dependencies compile only once.
+# The products are copied into the checkout, where another checkout's build cannot change them.
 # shellcheck disable=SC2154 # common.sh sets root
 
-# Chooses the build that the functions below make, and sets `programs` to where its results go.
+# Selects the build variant and sets `programs` to its output directory.
 select_build() {
   build_variant=$1
   programs=$root/.build/$build_variant
@@ -39,7 +39,8 @@ has_static_runtime() {
   has_lld
 }
 
-# One directory for each user, toolchain and set of flags. SwiftPM tracks sources and package versions.
+# Prints the scratch directory for this user, toolchain and set of flags. SwiftPM itself tracks
+# sources and package versions.
 scratch_directory() {
   local cache=${QUOIN_BUILD_CACHE:-${XDG_CACHE_HOME:-${HOME:-/nonexistent}/.cache}/quoin} key
   mkdir -p "$cache" 2>/dev/null && [[ -O $cache ]] || cache=$root/.build/cache
@@ -86,8 +87,8 @@ resolve() {
   cp "$root/Package.resolved" "$scratch/last.resolved"
 }
 
-# Most of the time for BoringSSL's 500 files goes into parsing the same standard headers. Prints the
-# path of a precompiled header of them; fails if the flags that it must match are not known.
+# Most of the compile time of BoringSSL's 500 files is spent parsing the same standard headers.
+# Precompiles them and prints the path. Fails if the compiler flags to match are unknown.
 precompiled_header() {
   local header=$scratch/standard.h package options=(-std=c++17 -fPIC -fblocks) clang
   clang=$(toolchain_resources)/../../bin/clang
@@ -96,7 +97,7 @@ precompiled_header() {
   done
   [[ -z ${CC:-} && $build_variant != ?san ]] || return
   [[ $build_variant == unoptimized ]] || options+=(-O2)
-  # An upgrade of the system's headers invalidates it.
+  # Rebuild the precompiled header if it is missing or a system upgrade has invalidated it.
   if ! "$clang" "${options[@]}" -include-pch "$header.pch" -fsyntax-only -x c++ /dev/null 2>/dev/null
   then
     printf '#include <%s>\n' algorithm array atomic limits memory new optional string_view \
@@ -119,7 +120,7 @@ swift_build() {
     "$@" >&2
 }
 
-# Copies results into the checkout; by a rename, because the old ones may be running.
+# Copies products into the checkout. Uses a rename, because the old binaries may be running.
 copy_out() {
   local file configuration=release
   [[ $build_variant != unoptimized ]] || configuration=debug
@@ -129,15 +130,15 @@ copy_out() {
   done
 }
 
-# What distinguishes one build of a binary from another, apart from its sources.
+# Prints a binary's build variant, debug setting, toolchain, modification time and size.
 build_facts() {
   printf '%s ' "$build_variant" "${QUOIN_DEBUG_INFO:-}" "$(readlink -f "$(command -v swift)")" \
     "$(stat --format='%y %s' "$programs/$1")"
 }
 
-# Whether a binary is the one that was last built here, and no source has changed since that build
-# began. It goes by ctime, so a source that was restored with its old date counts as changed.
-# Further arguments are more directories of sources.
+# Succeeds if binary $1 was built here and no source has changed since that build started. Compares
+# ctime, so a source restored with its old mtime counts as changed. Further arguments are additional
+# source directories.
 is_built() {
   local stamp=$programs/.built-$1
   [[ -x $programs/$1 && -e $stamp && $(<"$stamp") == "$(build_facts "$1")" ]] || return 1
@@ -181,7 +182,8 @@ link_everything() {
   mark_built "$programs/.began-tests" quoinPackageTests.xctest
 }
 
-# Builds every module, binary, example and test. SwiftPM would take the second linking for a change.
+# Builds every module, binary, example and test. Skips an up-to-date test bundle, because SwiftPM
+# would treat the second link step as a change.
 build_everything() {
   local binaries=(kvnode kvctl vipguard faultlab RequestCost)
   if is_built quoinPackageTests.xctest "$root"/{Tests,Jepsen-style/Tests}; then

@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# What the scripts share: paths, package installation and linting. Sourced, never run.
+# Shared paths, package installation and linting. Sourced, never run.
 set -euo pipefail
 
 root=$(cd -- "$(dirname -- "$(realpath -- "${BASH_SOURCE[0]}")")/../.." && pwd)
 
-# Debian packages beyond a Swift toolchain: git fetches the Swift packages, liblz4 compresses,
-# jemalloc is kvnode's heap.
+# Debian packages required in addition to Swift: git to fetch dependencies, lz4 and zlib for
+# compression, and jemalloc as kvnode's allocator.
 packages=(git liblz4-dev zlib1g-dev libjemalloc-dev)
-# What only tests with real networks, bent clocks and etcdctl use; they skip, and say so, without it.
+# Optional packages for tests that use real networks, skewed clocks or etcdctl. Without them, those
+# tests are reported as skipped.
 lab_packages=(iproute2 nftables libfaketime etcd-client curl jq)
-# What counts instructions; without it they are not judged.
+# Optional packages for the instruction-count check, which is skipped without them.
 count_packages=(valgrind binutils)
 
 swift_sources=(Package.swift Sources Tests Jepsen-style)
@@ -24,7 +25,7 @@ die() {
   exit 1
 }
 
-# Answers --help with the comment at the head of the script that asks.
+# Handles --help by printing the calling script's header comment.
 answer_help() {
   case " $* " in *" --help "* | *" -h "*)
     sed -n '2,/^[^#]/s/^# \{0,1\}//p' "$0"
@@ -38,7 +39,7 @@ require_swift() {
     die "no swift on PATH: install Swift 6.2 or later, https://www.swift.org/install/linux"
 }
 
-# Those of the named packages that this Debian does not have.
+# Prints the named Debian packages that are not installed.
 missing_of() {
   local package
   for package in "$@"; do
@@ -54,7 +55,7 @@ install() {
   apt-get -qq install --yes --no-install-recommends "$@" >/dev/null
 }
 
-# Installs those of the named packages that are missing, if allowed; otherwise says what to type.
+# Installs missing packages when run as root. Otherwise exits and prints the install command.
 require_packages() {
   local missing
   read -ra missing <<<"$(missing_of "$@")"
@@ -87,7 +88,7 @@ install_missing() {
   require_packages "${packages[@]}"
 }
 
-# The same for what some tests like to have; none of it stops anything.
+# Installs the optional test packages. Failures are not fatal.
 install_lab() {
   local missing
   command -v dpkg-query >/dev/null || return 0
@@ -97,7 +98,7 @@ install_lab() {
     say "without ${missing[*]} some tests will skip, or instructions will not be counted"
 }
 
-# Fetches what looks at the scripts, where it is missing; a failure stops nothing.
+# Installs any missing script linters. Failures are not fatal.
 install_linters() {
   local tools=$root/.build/linters
   PATH=$PATH:$tools/bin
@@ -111,7 +112,7 @@ install_linters() {
   "$tools/bin/pip" install --quiet --disable-pip-version-check ruff==0.17.8 mypy==2.5.0 || true
 }
 
-# Looks at the form of every source and script; changes none.
+# Lints all sources and scripts without modifying them.
 lint() {
   require_swift
   install_linters
@@ -139,7 +140,7 @@ lint() {
   fi
 }
 
-# Becomes `kvctl cluster VERB ARGUMENTS`, in var/cluster when no directory is named.
+# Execs `kvctl cluster VERB ARGUMENTS`, with var/cluster as the default for --data.
 become_cluster() {
   local verb=$1
   shift

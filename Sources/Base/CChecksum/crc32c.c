@@ -1,4 +1,4 @@
-// CRC-32C with the processor's instruction where there is one (SSE4.2, ARMv8 CRC), else by table.
+// CRC-32C using CPU instructions (SSE4.2, ARMv8 CRC), with a table-driven fallback.
 #include "CChecksum.h"
 
 #include <string.h>
@@ -30,10 +30,10 @@ uint32_t quoin_crc32c_table(uint32_t seed, const void *bytes, size_t length) {
   return ~c;
 }
 
-// The instruction takes one operand a cycle and three cycles to give its result: three runs that do
-// not wait for each other are three times as fast as one. What a run's checksum becomes behind the
-// next RUN bytes is linear in its bits (they are a polynomial, times x^(8 RUN) modulo the
-// generator): four tables of 256 say it.
+// The CRC instruction has a latency of three cycles and a throughput of one per cycle, so three
+// independent streams of RUN bytes are three times as fast as one. To combine them, a CRC is
+// advanced over RUN zero bytes. This is a linear map (multiplication by x^(8 RUN) modulo the
+// generator polynomial), stored as four tables of 256 entries.
 #define RUN 1024
 
 static uint32_t behind_run[4][256];
@@ -45,7 +45,7 @@ static uint32_t product(const uint32_t *matrix, uint32_t vector) {
 }
 
 static void fill_behind_run(void) {
-  // Column i: what bit i alone becomes behind one zero byte; squared, behind twice as many.
+  // Column i is bit i advanced over one zero byte. Squaring the matrix doubles the byte count.
   uint32_t matrix[32], square[32];
   for (int i = 0; i < 32; i++) {
     uint32_t bit = 1u << i;

@@ -3,9 +3,9 @@
 #include <jemalloc/jemalloc.h>
 #include <stdint.h>
 
-// jemalloc's own choices, but for one: what was freed and not needed again within ten seconds is
-// given back to the kernel by a thread of its own. Without it whoever frees does that, and a node
-// that nobody asks for anything would keep it all. docs/decisions/0045-jemalloc.md says why.
+// The only change to jemalloc's defaults: a background thread returns memory to the kernel after
+// ten seconds without reuse. Otherwise purging happens only inside allocator calls, and an idle
+// node would keep all freed memory. See docs/decisions/0045-jemalloc.md.
 const char *malloc_conf = "background_thread:true";
 
 int heap_gather_statistics(void) {

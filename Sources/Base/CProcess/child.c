@@ -1,4 +1,4 @@
-// Starts child processes, and kills those that are the subreaper of their own tree.
+// Spawns child processes and kills the process trees of children that are subreapers.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -12,8 +12,8 @@
 #include "CProcess.h"
 #include "tree.h"
 
-// Passes over a tree that is being killed, a millisecond apart. A process with a pending SIGKILL
-// cannot fork, so later passes only find those that are slow to exit.
+// The number of SIGKILL passes over a tree, a millisecond apart. A process with a pending SIGKILL
+// cannot fork, so later passes only find processes that are slow to exit.
 enum { kill_passes = 5 };
 
 static void reset_signals(enum child_role role) {
@@ -21,8 +21,8 @@ static void reset_signals(enum child_role role) {
   struct sigaction hangup;
   sigaction(SIGHUP, NULL, &hangup);
   bool keeps_nohup = role == child_foreground && hangup.sa_handler == SIG_IGN;
-  // The raw call, because glibc hides its own signals, and its posix_spawn leaves them ignored.
-  // All zeros is SIG_DFL in the kernel's layout on every architecture.
+  // Use the raw system call: glibc blocks access to its internal signals, and its posix_spawn
+  // leaves them ignored. All zeros is SIG_DFL in the kernel's layout on every architecture.
   const uint64_t standard[8] = {0};
   for (int number = 1; number < NSIG; number++) {
     if (number == SIGHUP && keeps_nohup) continue;
@@ -48,7 +48,7 @@ static bool take_role(enum child_role role) {
   return false;
 }
 
-// Runs on the parent's stack and memory, and so must change neither.
+// Runs after vfork(2) on the parent's stack and memory, and must not modify the parent's data.
 __attribute__((noinline)) static _Noreturn void become(const struct child_plan *plan,
                                                        enum child_role role, int report) {
   if (take_role(role) && redirect(plan->input, STDIN_FILENO) &&
@@ -96,7 +96,7 @@ void child_reap(int32_t pid) {
 }
 
 void child_kill_tree(int32_t pid) {
-  // The root dies last, because it keeps the orphans together. Stopped, it neither forks nor exits.
+  // Kill the root last, because it adopts the orphans. SIGSTOP keeps it from forking or exiting.
   kill(pid, SIGSTOP);
   for (int pass = 0; pass < kill_passes && child_signal_descendants(pid, SIGKILL) > 0; pass++) {
     usleep(1000);

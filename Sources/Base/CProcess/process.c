@@ -20,11 +20,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-// capset(2): the third version of the header and two halves of 32 bits each are what every kernel
-// since 2.6.26 speaks.
+// Uses version 3 of the capset(2) interface (two 32-bit words), available since Linux 2.6.26.
 int process_keep_capabilities(uint64_t mask) {
-  // The bounding set goes first: dropping from it needs CAP_SETPCAP. EINVAL ends the list of what
-  // this kernel knows; a process without CAP_SETPCAP can gain nothing by the bounding set anyway.
+  // Drop from the bounding set first, because that needs CAP_SETPCAP. EINVAL marks the end of this
+  // kernel's capabilities. Other errors are ignored: the bounding set grants nothing by itself.
   for (int capability = 0; capability < 64; capability++) {
     if (mask >> capability & 1) continue;
     if (prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) != 0 && errno == EINVAL) break;
@@ -71,7 +70,7 @@ int process_signal(int process, int number) {
   return syscall(SYS_pidfd_send_signal, process, number, NULL, 0) == 0 ? 0 : errno;
 }
 
-// What ends a process in an orderly way.
+// The signals that request a graceful shutdown.
 static sigset_t end_signals(void) {
   sigset_t set;
   sigemptyset(&set);
@@ -81,14 +80,14 @@ static sigset_t end_signals(void) {
 }
 
 int process_start_thread(const char *name, void *(*body)(void *), void *context) {
-  // A thread is born with the mask of whoever makes it.
+  // A new thread inherits its creator's signal mask.
   sigset_t set = end_signals(), before;
   pthread_sigmask(SIG_BLOCK, &set, &before);
   pthread_t thread;
   int code = pthread_create(&thread, NULL, body, context);
   pthread_sigmask(SIG_SETMASK, &before, NULL);
   if (code != 0) return code;
-  // A thread without a name works as well.
+  // Failure to set the name is harmless.
   pthread_setname_np(thread, name);
   pthread_detach(thread);
   return 0;
@@ -115,7 +114,7 @@ int process_stay_on(int processor) {
 
 int process_take_precedence(void) {
   struct sched_param parameter = {.sched_priority = sched_get_priority_min(SCHED_FIFO)};
-  // Threads that it starts are ordinary ones.
+  // SCHED_RESET_ON_FORK keeps new threads from inheriting the real-time policy.
   if (sched_setscheduler(0, SCHED_FIFO | SCHED_RESET_ON_FORK, &parameter) == 0) return 0;
   int code = errno;
   setpriority(PRIO_PROCESS, 0, -20);
@@ -208,7 +207,7 @@ int process_notify(const char *state) {
   size_t length = strlen(path);
   if (length == 0 || length >= sizeof address.sun_path) return ENAMETOOLONG;
   memcpy(address.sun_path, path, length);
-  // An @ stands for the zero byte of an abstract name, whose length counts.
+  // A leading @ denotes the NUL byte of an abstract socket name, whose length must be exact.
   if (path[0] == '@') address.sun_path[0] = 0;
   int descriptor = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (descriptor < 0) return errno;

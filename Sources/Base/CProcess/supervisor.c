@@ -1,6 +1,6 @@
-// The supervisor of a user's command. It is a process of its own so that it can end the command's
+// The supervisor of a user's command. It is a separate process so that it can kill the command's
 // tree when its parent is killed or stopped, and so that the tree contains nothing else. It is
-// forked from a threaded program and never calls exec: only async-signal-safe calls here.
+// forked from a threaded program and never calls exec, so all calls must be async-signal-safe.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <poll.h>
@@ -17,7 +17,8 @@
 
 // SIGKILL is repeated this often, for processes that were forked during the previous pass.
 enum { kill_interval_ms = 5 };
-// Passes after the parent has gone. What is left then is another user's, or stuck in the kernel.
+// The maximum number of SIGKILL passes after the parent has exited. Any remaining process belongs
+// to another user or is stuck in the kernel.
 enum { final_passes = 2000 };
 
 struct supervisor {
@@ -39,7 +40,7 @@ static void set_deadline(struct supervisor *self, int64_t deadline) {
 }
 
 static void signal_tree(struct supervisor *self, int number) {
-  // Without a usable /proc, the command itself is all that is known.
+  // Without a usable /proc, only the command itself can be signaled.
   if (child_signal_descendants(getpid(), number) == 0 && !self->report.has_exited) {
     kill(self->command, number);
   }
@@ -77,7 +78,7 @@ static void serve_requests(struct supervisor *self) {
   }
 }
 
-// A command that signals $PPID means the program that started it.
+// Forwards signals to the parent, which is the intended target when a command signals $PPID.
 static void forward_signals(struct supervisor *self) {
   struct signalfd_siginfo info;
   while (read(self->signals, &info, sizeof info) == sizeof info) {
@@ -106,8 +107,8 @@ static int start(struct supervisor *self, const struct child_plan *plan) {
   if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0) return errno;
   int code = child_spawn(plan, child_foreground, &self->command);
   if (code != 0) return code;
-  // The command keeps the terminal. The supervisor leaves it, out of reach of Ctrl-Z and of signals
-  // to the process group, and takes another name, out of reach of `killall kvctl`.
+  // The command keeps the terminal. The supervisor starts a new session to avoid Ctrl-Z and process
+  // group signals, and renames itself so that `killall kvctl` does not match it.
   setsid();
   prctl(PR_SET_NAME, "quoin-reaper", 0, 0, 0);
   child_close_descriptors(0, self->control);

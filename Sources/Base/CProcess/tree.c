@@ -1,4 +1,4 @@
-// What /proc says about descriptors and descendants (proc(5)), read without allocating memory.
+// Lists open descriptors and descendant processes from /proc (proc(5)) without allocating memory.
 #define _GNU_SOURCE
 #include "tree.h"
 
@@ -10,7 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-// Processes that one pass signals. Callers that kill repeat until none is left.
+// The maximum number of processes signaled in one pass. Callers repeat the pass to kill more.
 enum { most_descendants = 8192 };
 
 // The decimal number at the start of `text`; -1 if there is none.
@@ -39,7 +39,7 @@ struct listing {
   _Alignas(struct dirent64) char entries[2048];
 };
 
-// -1 after the last.
+// Returns the next numeric entry, or -1 at the end of the directory.
 static int next_number(struct listing *listing) {
   for (;;) {
     if (listing->next >= listing->end) {
@@ -62,7 +62,7 @@ void child_close_descriptors(int first, int kept) {
     return;
   }
 #endif
-  // Linux before 5.9, or a seccomp filter that does not know close_range(2).
+  // Fallback for Linux before 5.9, or for a seccomp filter that blocks close_range(2).
   struct listing open_ones = {.directory = open("/proc/self/fd", O_RDONLY | O_CLOEXEC)};
   if (open_ones.directory >= 0) {
     for (int found; (found = next_number(&open_ones)) >= 0;) {
@@ -128,7 +128,7 @@ static void add_listed_children(struct family *family, pid_t parent) {
   close(threads.directory);
 }
 
-// For kernels without CONFIG_PROC_CHILDREN.
+// Scans all of /proc for children, for kernels without CONFIG_PROC_CHILDREN.
 static void add_searched_children(struct family *family, pid_t parent) {
   struct listing all = {.directory = family->proc};
   lseek(family->proc, 0, SEEK_SET);
@@ -145,7 +145,7 @@ int child_signal_descendants(pid_t root, int number) {
   family.members[0] = root;
   family.count = 1;
   bool are_listed = access("/proc/thread-self/children", R_OK) == 0;
-  // Find all before signalling any: the children of a process that exits move to another parent.
+  // Collect all descendants before signaling, because an exiting process's children are reparented.
   for (int i = 0; i < family.count; i++) {
     (are_listed ? add_listed_children : add_searched_children)(&family, family.members[i]);
   }

@@ -1,4 +1,4 @@
-// Shared by the files that start and end child processes. All of it is async-signal-safe.
+// Internal helpers for spawning and killing child processes. All are async-signal-safe.
 #ifndef CPROCESS_TREE_H
 #define CPROCESS_TREE_H
 
@@ -9,7 +9,7 @@
 /// How a child relates to its parent.
 enum child_role { child_daemon, child_subreaper, child_foreground };
 
-/// Starts a child; 0, or the errno(3) of what failed up to and including exec.
+/// Spawns a child. Returns 0, or the errno value of any failure up to and including exec.
 int child_spawn(const struct child_plan *plan, enum child_role role, pid_t *pid);
 
 /// Closes all descriptors from `first` on, except `kept`.

@@ -3,15 +3,15 @@
 
 #include <stddef.h>
 
-/// A program that links this has jemalloc(3) for its malloc, in the ways that heap.c chooses;
-/// $MALLOC_CONF has the last word.
+/// Linking this module makes jemalloc(3) the program's allocator, configured in heap.c.
+/// $MALLOC_CONF overrides that configuration.
 
-/// Renews what `stats.` names tell: they stand still until the next call, and so fit each other.
-/// Takes the locks of the heap, one by one. 0, or an errno(3).
+/// Refreshes jemalloc's `stats.*` values, which then stay fixed and mutually consistent until the
+/// next call. Takes the allocator's locks one at a time. Returns 0 or an errno value.
 int heap_gather_statistics(void);
 
-/// What jemalloc tells under a name of jemalloc(3) whose type there is `size_t` or `ssize_t`. 0, or
-/// an errno(3): ENOENT for a name that there is not, EINVAL for one of another size.
+/// Reads a mallctl value of type `size_t` or `ssize_t` (jemalloc(3)). Returns 0 or an errno value:
+/// ENOENT for an unknown name, EINVAL for a value of another size.
 int heap_number(const char *name, size_t *number);
 
 #endif

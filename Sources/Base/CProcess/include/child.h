@@ -1,19 +1,20 @@
-// Starting child processes and ending their process trees. In C, because between fork(2) and
-// exec(2) only async-signal-safe calls are allowed. Functions return 0 or an errno(3).
+// Spawns child processes and kills their process trees. Written in C because only async-signal-safe
+// calls are allowed between fork(2) and exec(2). Functions return 0 or an errno value.
 #ifndef CPROCESS_CHILD_H
 #define CPROCESS_CHILD_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/// What to run. The child has no descriptor above 2, and no blocked or ignored signal.
+/// The command to spawn. The child inherits no descriptor above 2 and no blocked or ignored signal,
+/// except that a supervised command keeps an ignored SIGHUP.
 struct child_plan {
-  /// Both end with NULL. `words[0]` is looked up in PATH unless it contains a slash.
+  /// The NULL-terminated argv and envp. `words[0]` is searched in PATH unless it contains a slash.
   char *const *words;
   char *const *variables;
-  /// Becomes standard input; negative: inherited.
+  /// The descriptor for standard input, or negative to inherit the parent's.
   int input;
-  /// Becomes standard output and standard error; negative: inherited.
+  /// The descriptor for standard output and standard error, or negative to inherit the parent's.
   int output;
 };
 
@@ -25,19 +26,19 @@ int child_start(const struct child_plan *plan, bool is_daemon, int32_t *pid);
 /// milliseconds at most, even if a process is stuck in the kernel.
 void child_kill_tree(int32_t pid);
 
-/// A packet to a supervisor.
+/// A request from the parent to its supervisor process.
 struct child_request {
-  /// Sent to the whole tree; 0: none. SIGKILL is repeated until the tree is gone.
+  /// The signal for the whole tree, or 0 for none. SIGKILL is repeated until all processes exit.
   int32_t signal;
-  /// Sent to the command alone, if it still runs; 0: none.
+  /// The signal for the command alone, if it is still running, or 0 for none.
   int32_t command_signal;
-  /// When to kill the tree, in nanoseconds of CLOCK_BOOTTIME; 0: unchanged.
+  /// When to kill the tree, in nanoseconds of CLOCK_BOOTTIME, or 0 to keep the current deadline.
   int64_t deadline;
 };
 
-/// A packet from a supervisor: its whole state, sent whenever that changes.
+/// The supervisor's complete state, which it sends to its parent on every change.
 struct child_report {
-  /// Why the command could not be started, an errno(3); 0: it was.
+  /// The errno value if the command could not be started, or 0 on success.
   int32_t error;
   /// The command's wait status, once it `has_exited`.
   int32_t status;
