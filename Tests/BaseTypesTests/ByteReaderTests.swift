@@ -26,7 +26,7 @@ struct ByteReaderTests {
     #expect(try reader.readBool())
     #expect(try reader.readSized(limit: 2) == [9, 8])
     #expect(try reader.readText(limit: 2) == "é")
-    let read = { (inner: inout ByteReader) throws(DecodingFault) in try inner.readUInt8() }
+    let read = { (inner: inout ByteReader) throws(BinaryDecodingError) in try inner.readUInt8() }
     #expect(try reader.readOptional(read) == nil)
     #expect(try reader.readOptional(read) == 5)
     #expect(try reader.readRaw(1) == [7])
@@ -36,10 +36,16 @@ struct ByteReaderTests {
   @Test("a read beyond the end is refused and says what was missing")
   func truncated() {
     var reader = ByteReader([1, 2, 3] as [UInt8])
-    #expect(throws: DecodingFault.truncated(needed: 4, available: 3)) { try reader.readUInt32() }
-    #expect(throws: DecodingFault.truncated(needed: 9, available: 3)) { try reader.readRaw(9) }
-    #expect(throws: DecodingFault.truncated(needed: -1, available: 3)) { try reader.readRaw(-1) }
-    #expect(throws: DecodingFault.trailing(3)) { try reader.finish() }
+    #expect(throws: BinaryDecodingError.truncated(needed: 4, available: 3)) {
+      try reader.readUInt32()
+    }
+    #expect(throws: BinaryDecodingError.truncated(needed: 9, available: 3)) {
+      try reader.readRaw(9)
+    }
+    #expect(throws: BinaryDecodingError.truncated(needed: -1, available: 3)) {
+      try reader.readRaw(-1)
+    }
+    #expect(throws: BinaryDecodingError.trailing(3)) { try reader.finish() }
   }
 
   @Test("a length above its limit is refused even if the bytes are there")
@@ -48,18 +54,20 @@ struct ByteReaderTests {
     writer.write(sized: [UInt8](repeating: 0, count: 5))
     var reader = ByteReader(writer.bytes)
     let copy = reader
-    #expect(throws: DecodingFault.tooLong(length: 5, limit: 4)) {
+    #expect(throws: BinaryDecodingError.tooLong(length: 5, limit: 4)) {
       try reader.readSized(limit: 4)
     }
     reader = copy
-    #expect(throws: DecodingFault.tooLong(length: 5, limit: 4)) { try reader.readCount(limit: 4) }
+    #expect(throws: BinaryDecodingError.tooLong(length: 5, limit: 4)) {
+      try reader.readCount(limit: 4)
+    }
   }
 
   @Test("a flag is 0 or 1, and text is UTF-8")
-  func oneForm() {
+  func canonicalEncoding() {
     var reader = ByteReader([2, 1, 0, 0, 0, 0xff] as [UInt8])
-    #expect(throws: DecodingFault.unknown("flag", value: 2)) { try reader.readBool() }
-    #expect(throws: DecodingFault.self) { try reader.readText(limit: 10) }
+    #expect(throws: BinaryDecodingError.unknown("flag", value: 2)) { try reader.readBool() }
+    #expect(throws: BinaryDecodingError.self) { try reader.readText(limit: 10) }
   }
 
   @Test("a slice that does not start at 0 is read from its own start")
@@ -72,7 +80,7 @@ struct ByteReaderTests {
     #expect(try reader.readRaw(2) == [1, 2])
   }
 
-  @Test("a patched length stands where it was left open")
+  @Test("a patch overwrites the reserved length field")
   func patch() {
     var writer = ByteWriter()
     writer.write(UInt8(1))
@@ -81,7 +89,7 @@ struct ByteReaderTests {
     #expect(writer.bytes == [1, 0x0d, 0x0c, 0x0b, 0x0a])
   }
 
-  @Test("what is patched is that place alone, zeros are zeros in a buffer that was used before")
+  @Test("a patch changes only its range, and zero-fill works in a reused buffer")
   func zeros() {
     var writer = ByteWriter()
     writer.write(raw: [UInt8](repeating: 7, count: 40))

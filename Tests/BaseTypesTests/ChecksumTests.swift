@@ -21,25 +21,25 @@ struct ChecksumTests {
 
   @Test("instruction and table agree for every length, alignment and seed")
   func agree() {
-    var dice = Dice(seed: 1)
-    let bytes = (0..<600).map { _ in UInt8(dice.below(256)) }
+    var random = SeededRandom(seed: 1)
+    let bytes = (0..<600).map { _ in UInt8(random.below(256)) }
     for length in 0..<300 {
-      let start = Int(dice.below(300))
-      let seed = UInt32(truncatingIfNeeded: dice.next())
+      let start = Int(random.below(300))
+      let seed = UInt32(truncatingIfNeeded: random.next())
       let slice = bytes[start..<start + length]
       #expect(
         Checksum.crc32c(slice, seed: seed) == Checksum.crc32cByTable(Array(slice), seed: seed))
     }
   }
 
-  @Test("they agree where the instruction's runs stand side by side")
+  @Test("hardware and table agree at the boundaries of interleaved blocks")
   func runs() {
-    var dice = Dice(seed: 2)
-    let bytes = (0..<14_400).map { _ in UInt8(dice.below(256)) }
+    var random = SeededRandom(seed: 2)
+    let bytes = (0..<14_400).map { _ in UInt8(random.below(256)) }
     for run in 0...4 {
       for extra in [-9, -1, 0, 1, 7, 8, 1023, 1024, 2048] where run * 3072 + extra >= 0 {
-        let seed = UInt32(truncatingIfNeeded: dice.next())
-        let start = Int(dice.below(9))
+        let seed = UInt32(truncatingIfNeeded: random.next())
+        let start = Int(random.below(9))
         let slice = bytes[start...].prefix(run * 3072 + extra)
         #expect(
           Checksum.crc32c(slice, seed: seed) == Checksum.crc32cByTable(Array(slice), seed: seed))
@@ -47,7 +47,7 @@ struct ChecksumTests {
     }
   }
 
-  @Test("parts continue to the checksum of the whole")
+  @Test("an incremental checksum equals the checksum of the whole")
   func continues() {
     let bytes = (0..<257).map { UInt8(truncatingIfNeeded: $0 * 7) }
     for cut in 0...257 {

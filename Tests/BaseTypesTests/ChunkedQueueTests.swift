@@ -5,28 +5,28 @@ import Testing
 struct ChunkedQueueTests {
   private let chunk = ChunkedQueue<Int>.chunkCount
 
-  @Test("it holds what an array would hold, whatever is done to it")
+  @Test("random operations match an array")
   func actsAsAnArray() {
-    var dice = Dice(seed: 41)
+    var random = SeededRandom(seed: 41)
     var queue = ChunkedQueue<Int>()
     var model: [Int] = []
     for number in 0..<4000 {
-      switch dice.below(8) {
+      switch random.below(8) {
       case 0:
-        let count = Int(dice.below(UInt64(model.count + 1)))
+        let count = Int(random.below(UInt64(model.count + 1)))
         queue.removeFirst(count)
         model.removeFirst(count)
       case 1:
-        let count = Int(dice.below(UInt64(model.count + 1)))
+        let count = Int(random.below(UInt64(model.count + 1)))
         queue.truncate(to: count)
         model.removeLast(model.count - count)
-      case 2: queue.letGo(Int(dice.below(700)))
+      case 2: queue.letGo(Int(random.below(700)))
       case 3 where !model.isEmpty:
-        let place = Int(dice.below(UInt64(model.count)))
-        queue[place] = -number
-        model[place] = -number
+        let index = Int(random.below(UInt64(model.count)))
+        queue[index] = -number
+        model[index] = -number
       case _:
-        for _ in 0..<dice.below(600) {
+        for _ in 0..<random.below(600) {
           queue.append(number)
           model.append(number)
         }
@@ -39,8 +39,8 @@ struct ChunkedQueueTests {
     }
   }
 
-  @Test("what leaves at the front is let go as slowly as its owner says")
-  func letsGoSlowly() {
+  @Test("removed elements are released incrementally")
+  func releasesIncrementally() {
     var queue = ChunkedQueue(0..<100 * chunk)
     queue.removeFirst(90 * chunk)
     #expect(queue.count == 10 * chunk)

@@ -5,30 +5,30 @@ import Testing
 
 @Suite("The bytes of memberships")
 struct MembershipFormatTests {
-  private static func member(_ number: UInt64, _ prospect: Prospect = .none) -> Member {
+  private static func member(_ number: UInt64, _ plannedRole: PlannedRole = .none) -> Member {
     Member(
       id: NodeID(number), incarnation: DiskIncarnation(number * 3), peerAddress: "p\(number):1",
-      clientAddress: "c\(number):1", prospect: prospect)
+      clientAddress: "c\(number):1", prospect: plannedRole)
   }
 
-  private static func membership(_ dice: inout Dice) -> Membership {
-    let prospects: [Prospect] = [
-      .none, .trial(replacing: nil), .trial(replacing: NodeID(dice.next())), .promotion, .leaving,
+  private static func membership(_ random: inout SeededRandom) -> Membership {
+    let plannedRoles: [PlannedRole] = [
+      .none, .trial(replacing: nil), .trial(replacing: NodeID(random.next())), .promotion, .leaving,
     ]
-    let ids = (1...(1 + dice.below(7))).map { NodeID($0) }
+    let ids = (1...(1 + random.below(7))).map { NodeID($0) }
     let members = ids.map { id in
-      (id, member(id.number, prospects[Int(dice.below(UInt64(prospects.count)))]))
+      (id, member(id.number, plannedRoles[Int(random.below(UInt64(plannedRoles.count)))]))
     }
-    func half(_ dice: inout Dice) -> [NodeID] {
-      let some = ids.filter { _ in dice.chance(1, in: 2) }
+    func voterSet(_ random: inout SeededRandom) -> [NodeID] {
+      let some = ids.filter { _ in random.chance(1, in: 2) }
       return some.isEmpty ? [ids[0]] : some
     }
-    let voters = half(&dice)
-    let outgoing = dice.chance(1, in: 2) ? half(&dice) : nil
+    let voters = voterSet(&random)
+    let outgoing = random.chance(1, in: 2) ? voterSet(&random) : nil
     return Membership(members: SortedMap(members), voters: voters, outgoing: outgoing)
   }
 
-  /// Members and halves as they are given, whether they fit or not.
+  /// Encodes the members and voter sets without validating them.
   private static func bytes(
     _ members: [Member], voters: [UInt64], outgoing: [UInt64]? = nil
   ) -> [UInt8] {
@@ -44,46 +44,46 @@ struct MembershipFormatTests {
     return writer.bytes
   }
 
-  @Test("every membership comes back from its bytes, prospects and both halves")
+  @Test("memberships round-trip, including planned roles and joint configurations")
   func roundTrip() throws {
-    var dice = Dice(seed: 1)
+    var random = SeededRandom(seed: 1)
     for _ in 0..<2000 {
-      let membership = Self.membership(&dice)
+      let membership = Self.membership(&random)
       #expect(
         try MembershipFormat.decode(MembershipFormat.encode(membership)[...]) == membership)
     }
   }
 
-  @Test("bytes that end early or go on are refused")
+  @Test("truncated input and trailing bytes are rejected")
   func truncated() {
-    var dice = Dice(seed: 2)
+    var random = SeededRandom(seed: 2)
     for _ in 0..<30 {
-      let bytes = MembershipFormat.encode(Self.membership(&dice))
+      let bytes = MembershipFormat.encode(Self.membership(&random))
       for count in bytes.indices {
-        #expect(throws: DecodingFault.self) { try MembershipFormat.decode(bytes[..<count]) }
+        #expect(throws: BinaryDecodingError.self) { try MembershipFormat.decode(bytes[..<count]) }
       }
-      #expect(throws: DecodingFault.self) { try MembershipFormat.decode((bytes + [0])[...]) }
+      #expect(throws: BinaryDecodingError.self) { try MembershipFormat.decode((bytes + [0])[...]) }
     }
   }
 
-  @Test("whatever bytes decode, they are the one form of the membership")
+  @Test("only the canonical encoding decodes")
   func canonical() throws {
-    var dice = Dice(seed: 3)
-    var refused = 0
+    var random = SeededRandom(seed: 3)
+    var rejected = 0
     for _ in 0..<4000 {
-      var bytes = MembershipFormat.encode(Self.membership(&dice))
-      bytes[Int(dice.below(UInt64(bytes.count)))] ^= UInt8(1 << dice.below(8))
+      var bytes = MembershipFormat.encode(Self.membership(&random))
+      bytes[Int(random.below(UInt64(bytes.count)))] ^= UInt8(1 << random.below(8))
       if let membership = try? MembershipFormat.decode(bytes[...]) {
         #expect(MembershipFormat.encode(membership) == bytes)
       } else {
-        refused += 1
+        rejected += 1
       }
     }
-    #expect(refused > 1000)
+    #expect(rejected > 1000)
   }
 
   @Test("members and voters that repeat, do not ascend or are not named are refused")
-  func disorder() throws {
+  func invalidMemberLists() throws {
     let (one, two) = (Self.member(1), Self.member(2))
     _ = try MembershipFormat.decode(Self.bytes([one, two], voters: [1, 2])[...])
     for bytes in [
@@ -93,21 +93,21 @@ struct MembershipFormatTests {
       Self.bytes([one, two], voters: [1], outgoing: []),
       Self.bytes([one, two], voters: [1], outgoing: [3]), Self.bytes([], voters: []),
     ] {
-      #expect(throws: DecodingFault.self) { try MembershipFormat.decode(bytes[...]) }
+      #expect(throws: BinaryDecodingError.self) { try MembershipFormat.decode(bytes[...]) }
     }
   }
 
-  @Test("a prospect that is not known, and a count beyond every cluster, are refused")
+  @Test("an unknown planned role and an excessive member count are rejected")
   func unknown() {
     var writer = ByteWriter()
     MembershipFormat.write(Self.member(1, .leaving), to: &writer)
     var bytes = writer.bytes
     bytes[bytes.count - 1] = 4
-    #expect(throws: DecodingFault.unknown("prospect", value: 4)) {
+    #expect(throws: BinaryDecodingError.unknown("prospect", value: 4)) {
       var reader = ByteReader(bytes[...])
       _ = try MembershipFormat.readMember(from: &reader)
     }
-    #expect(throws: DecodingFault.self) {
+    #expect(throws: BinaryDecodingError.self) {
       try MembershipFormat.decode([0xff, 0xff, 0xff, 0x7f])
     }
   }

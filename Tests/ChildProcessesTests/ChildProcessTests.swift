@@ -9,14 +9,15 @@ struct ChildProcessTests {
     "inherit no descriptor, and no blocked or ignored signal",
     arguments: [ChildProcess.Role.daemon, .task])
   func inheritance(role: ChildProcess.Role) async throws {
-    let scratch = try Scratch()
+    let scratch = try ScratchDirectory()
     let leak = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
     try #require(leak > 2)
     defer { close(leak) }
     signal(SIGPIPE, SIG_IGN)
-    // No shell in between: it would reset some of this by itself.
-    for words in [["ls", "/proc/self/fd"], ["grep", "^Sig[BI]", "/proc/self/status"]] {
-      let process = try ChildProcess(Invocation(words), as: role, log: scratch.path + "/log")
+    // Run the programs directly, because a shell would reset some of the inherited state.
+    for arguments in [["ls", "/proc/self/fd"], ["grep", "^Sig[BI]", "/proc/self/status"]] {
+      let process = try ChildProcess(
+        ProcessInvocation(arguments), as: role, log: scratch.path + "/log")
       try await waitUntil { process.exitStatus() != nil }
     }
     // Descriptor 3 is the directory that ls reads.
@@ -26,10 +27,11 @@ struct ChildProcessTests {
 
   @Test("a task is killed with all its descendants, and with nothing else")
   func killing() async throws {
-    let scratch = try Scratch()
-    let bystander = try ChildProcess(Invocation(["sleep", "60"]), as: .task)
+    let scratch = try ScratchDirectory()
+    let bystander = try ChildProcess(ProcessInvocation(["sleep", "60"]), as: .task)
     defer { bystander.kill() }
-    let task = try ChildProcess(scratch.shell(Scratch.descendants + "exec sleep 60"), as: .task)
+    let task = try ChildProcess(
+      scratch.shell(ScratchDirectory.descendants + "exec sleep 60"), as: .task)
     let pids = try await scratch.pids() + [task.pid]
     task.kill()
     try await waitUntil { !pids.contains(where: isRunning) }
@@ -39,8 +41,8 @@ struct ChildProcessTests {
 
   @Test("a task that exits by itself may leave a service running")
   func service() async throws {
-    let scratch = try Scratch()
-    let task = try ChildProcess(scratch.shell(Scratch.descendants + "exit 3"), as: .task)
+    let scratch = try ScratchDirectory()
+    let task = try ChildProcess(scratch.shell(ScratchDirectory.descendants + "exit 3"), as: .task)
     let pids = try await scratch.pids()
     defer { for pid in pids { kill(pid, SIGKILL) } }
     try await waitUntil { task.exitStatus() == .exited(3) }
@@ -51,7 +53,7 @@ struct ChildProcessTests {
   @Test("an error names the program and the cause")
   func missing() {
     let error = #expect(throws: SpawnError.self) {
-      try ChildProcess(Invocation(["/no/such/program"]), as: .task)
+      try ChildProcess(ProcessInvocation(["/no/such/program"]), as: .task)
     }
     #expect(error?.description == "cannot run /no/such/program: No such file or directory")
   }

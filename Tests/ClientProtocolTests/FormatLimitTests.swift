@@ -2,7 +2,7 @@ import BinaryCodec
 import ClientProtocol
 import Testing
 
-@Suite("Limits of the binary forms")
+@Suite("Limits of the binary encoding")
 struct FormatLimitTests {
   private func nested(_ depth: Int) -> Transaction {
     var transaction = Transaction(compare: [], success: [], failure: [])
@@ -16,7 +16,7 @@ struct FormatLimitTests {
   func nesting() throws {
     let deepest = Command(.transaction(nested(8)))
     #expect(try Command(decoding: deepest.encoded()[...]) == deepest)
-    #expect(throws: DecodingFault.tooLong(length: 9, limit: 8)) {
+    #expect(throws: BinaryDecodingError.tooLong(length: 9, limit: 8)) {
       try Command(decoding: Command(.transaction(nested(9))).encoded()[...])
     }
   }
@@ -33,9 +33,9 @@ struct FormatLimitTests {
             compare: [], success: [.transaction(nested)],
             failure: Array(repeating: step, count: outer))))
     }
-    let most = command(523, 500)
-    #expect(try Command(decoding: most.encoded()[...]) == most)
-    #expect(throws: DecodingFault.self) {
+    let largest = command(523, 500)
+    #expect(try Command(decoding: largest.encoded()[...]) == largest)
+    #expect(throws: BinaryDecodingError.self) {
       try Command(decoding: command(524, 500).encoded()[...])
     }
   }
@@ -44,7 +44,7 @@ struct FormatLimitTests {
   func hostileCount() {
     var bytes = RangeResult(items: [], count: 0, more: false, readRevision: Revision(1)).encoded()
     bytes.replaceSubrange(1..<5, with: [0xff, 0xff, 0xff, 0x7f])
-    #expect(throws: DecodingFault.tooLong(length: 0x7fff_ffff, limit: 0)) {
+    #expect(throws: BinaryDecodingError.tooLong(length: 0x7fff_ffff, limit: 0)) {
       try RangeResult(decoding: bytes[...])
     }
   }
@@ -52,15 +52,15 @@ struct FormatLimitTests {
   @Test("a key longer than 16 MiB is refused")
   func longKey() {
     let key = [UInt8](repeating: 0, count: (16 << 20) + 1)
-    #expect(throws: DecodingFault.tooLong(length: key.count, limit: 16 << 20)) {
+    #expect(throws: BinaryDecodingError.tooLong(length: key.count, limit: 16 << 20)) {
       try Command(decoding: Command(.put(Put(key: key[...], value: []))).encoded()[...])
     }
   }
 
-  @Test("a session operation that is stamped is refused: it would be remembered in the session")
-  func stampedSession() {
+  @Test("a session operation with a session sequence number is rejected")
+  func sequencedSessionOperation() {
     let command = Command(
-      .session(.renew(3)), stamp: SessionStamp(session: 3, sequence: 1))
-    #expect(throws: DecodingFault.self) { try Command(decoding: command.encoded()[...]) }
+      .session(.renew(3)), stamp: SessionSequence(session: 3, sequence: 1))
+    #expect(throws: BinaryDecodingError.self) { try Command(decoding: command.encoded()[...]) }
   }
 }

@@ -7,8 +7,8 @@ import Testing
 
 @Suite("The lock algorithm")
 struct LockAcquisitionTests {
-  /// A store, and the requests that wait for one of its keys.
-  private struct Cluster {
+  /// Executes the requests of a lock acquisition directly on a store.
+  private struct FakeCluster {
     var store = Store()
 
     init() {
@@ -18,7 +18,7 @@ struct LockAcquisitionTests {
           payload: .level(.newest)))
     }
 
-    mutating func ask(_ request: ClientRequest) -> ClientReply.Body {
+    mutating func execute(_ request: ClientRequest) -> ClientReply.Body {
       if case .read(let query, _) = request, let page = try? store.read(query) {
         return .range(page)
       }
@@ -31,12 +31,12 @@ struct LockAcquisitionTests {
       return run(&lock, from: first)
     }
 
-    /// Takes a request as far as it comes.
+    /// Advances the acquisition until it is granted, fails or has to wait.
     mutating func run(_ lock: inout LockAcquisition, from first: LockAcquisition.Step)
       -> LockAcquisition.Step
     {
       var step = first
-      while case .submit(let request) = step { step = lock.handle(ask(request)) }
+      while case .submit(let request) = step { step = lock.handle(execute(request)) }
       return step
     }
   }
@@ -47,23 +47,23 @@ struct LockAcquisitionTests {
       lease: .new(LeaseID(.random(in: 1..<1 << 53)), timeToLive: 10_000, idempotencyKey: key))
   }
 
-  @Test("first come, first served, with tokens that grow")
+  @Test("locks are granted in FIFO order with increasing tokens")
   func queue() {
-    var cluster = Cluster()
+    var cluster = FakeCluster()
     var requests = [request(), request(), request()]
     var tokens: [Revision] = []
     var steps = requests.indices.map { cluster.run(&requests[$0]) }
-    for place in requests.indices {
-      guard case .granted(let grant) = steps[place] else {
-        Issue.record("\(place) has no lock: \(steps[place])")
+    for index in requests.indices {
+      guard case .granted(let grant) = steps[index] else {
+        Issue.record("\(index) has no lock: \(steps[index])")
         return
       }
       tokens.append(grant.token)
-      for later in requests.indices.dropFirst(place + 1) {
+      for later in requests.indices.dropFirst(index + 1) {
         if case .wait = steps[later] {} else { Issue.record("\(later) does not wait") }
       }
-      if let withdrawal = requests[place].withdrawal { _ = cluster.ask(withdrawal) }
-      for later in requests.indices.dropFirst(place + 1) {
+      if let withdrawal = requests[index].withdrawal { _ = cluster.execute(withdrawal) }
+      for later in requests.indices.dropFirst(index + 1) {
         let next = requests[later].handle(.progress(.init(1)))
         steps[later] = cluster.run(&requests[later], from: next)
       }
@@ -71,13 +71,13 @@ struct LockAcquisitionTests {
     #expect(tokens == tokens.sorted() && Set(tokens).count == 3)
   }
 
-  @Test("a semaphore lets in as many as it has slots, and who wants another number is refused")
+  @Test("a semaphore admits one holder per slot and rejects a different slot count")
   func slots() {
-    var cluster = Cluster()
+    var cluster = FakeCluster()
     var requests = [request(2), request(2), request(2), request(3)]
     let steps = requests.indices.map { cluster.run(&requests[$0]) }
-    for place in 0...1 {
-      if case .granted = steps[place] {} else { Issue.record("\(steps[place])") }
+    for index in 0...1 {
+      if case .granted = steps[index] {} else { Issue.record("\(steps[index])") }
     }
     if case .wait = steps[2] {} else { Issue.record("\(steps[2])") }
     guard case .failed(let error) = steps[3] else {
@@ -87,13 +87,13 @@ struct LockAcquisitionTests {
     #expect(error.code == .locked)
   }
 
-  @Test("who lost its place hears so, and does not get the lock")
+  @Test("a waiter whose queue entry was removed gets an error, not the lock")
   func lost() {
-    var cluster = Cluster()
+    var cluster = FakeCluster()
     var (first, second) = (request(), request())
     _ = cluster.run(&first)
     _ = cluster.run(&second)
-    if let withdrawal = second.withdrawal { _ = cluster.ask(withdrawal) }
+    if let withdrawal = second.withdrawal { _ = cluster.execute(withdrawal) }
     guard case .failed(let error) = cluster.run(&second, from: second.handle(.progress(.init(1))))
     else {
       Issue.record("it has the lock")
@@ -102,40 +102,40 @@ struct LockAcquisitionTests {
     #expect(error.code == .leaseNotFound && error.retryable)
   }
 
-  @Test("who waits for a semaphore is woken by whichever holder leaves", arguments: 0..<3)
+  @Test("a semaphore waiter wakes when any holder releases", arguments: 0..<3)
   func anyHolder(leaving: Int) throws {
-    var cluster = Cluster()
+    var cluster = FakeCluster()
     var requests = (0..<4).map { _ in request(3) }
     let steps = requests.indices.map { cluster.run(&requests[$0]) }
     guard case .wait(.awaitChange(let query, let after)) = steps[3] else {
       Issue.record("\(steps[3])")
       return
     }
-    _ = cluster.ask(try #require(requests[leaving].withdrawal))
-    let news = try cluster.store.changes(
+    _ = cluster.execute(try #require(requests[leaving].withdrawal))
+    let changes = try cluster.store.changes(
       after: WatchPosition(after), WatchQuery(range: query.range))
-    #expect(news.revisions.count == 1)
+    #expect(changes.revisions.count == 1)
   }
 
-  @Test("a node that gives up takes the place away, unless its client has come again elsewhere")
-  func named() throws {
-    for hasReturned in [false, true] {
-      var cluster = Cluster()
+  @Test("withdrawal removes the queue entry unless the client has retried on another node")
+  func idempotentRetry() throws {
+    for hasRetried in [false, true] {
+      var cluster = FakeCluster()
       var first = request(key: [1])
       var again = first
       let granted = cluster.run(&first)
-      if hasReturned { #expect(cluster.run(&again) == granted) }
-      _ = cluster.ask(try #require(first.withdrawal))
-      #expect(cluster.store.statistics.keys == (hasReturned ? 1 : 0))
+      if hasRetried { #expect(cluster.run(&again) == granted) }
+      _ = cluster.execute(try #require(first.withdrawal))
+      #expect(cluster.store.statistics.keys == (hasRetried ? 1 : 0))
     }
   }
 
-  @Test("nobody gets a lock whose holder stands behind more than a page of other keys")
+  @Test("a lock is not granted if more than a page of other keys hides its holder")
   func hiddenHolder() {
-    var cluster = Cluster()
+    var cluster = FakeCluster()
     for key in ["job/x/1", "job/x/2", "job/x/3", "job/x/4", "job/x/5", "job/z"] {
       let put = Put(key: Bytes(key.utf8), value: Bytes(repeating: 0, count: 1 << 20))
-      _ = cluster.ask(.write(Command(.put(put)).encoded()[...]))
+      _ = cluster.execute(.write(Command(.put(put)).encoded()[...]))
     }
     var lock = request()
     #expect(cluster.run(&lock) == .failed(.queueTooLong))

@@ -4,7 +4,7 @@ import Testing
 @testable import EtcdAPI
 
 /// The adapter for etcd's API. Methods are named by their gateway paths, and messages are JSON.
-struct EtcdClient: Client {
+struct EtcdClient: APIClient {
   let http: V1Client
   let usesGRPC: Bool
 
@@ -12,12 +12,12 @@ struct EtcdClient: Client {
   func call(_ path: String, _ request: [String: Any] = [:]) async throws -> JSON {
     guard usesGRPC else {
       let response = try await http.call("POST", "/v3" + path, request)
-      Coverage.record("/v3" + path)
+      APICoverage.record("/v3" + path)
       return response
     }
-    let method = try #require(Methods.byPlace[path])
+    let method = try #require(RPCMethods.byGatewayPath[path])
     let response = try await callGRPC(method.path, Self.encode(request, as: method.request))
-    return try Self.decode(response, as: method.answer)
+    return try Self.decode(response, as: method.response)
   }
 
   func callGRPC(_ path: String, _ message: [UInt8]) async throws -> [UInt8] {
@@ -27,45 +27,46 @@ struct EtcdClient: Client {
     if let rejection = reply.rejection { throw rejection }
     let response = reply.takeMessage()
     #expect(reply.headers["grpc-status"] == "0" && reply.body.isEmpty)
-    Coverage.record(path)
+    APICoverage.record(path)
     return try #require(response)
   }
 
-  /// - Parameter halfCloses: gRPC clients do so where only the server streams.
+  /// - Parameter halfCloses: Whether to end the request stream, as gRPC clients do for
+  ///   server-streaming methods.
   func stream(
     _ path: String, _ requests: [[String: Any]], halfCloses: Bool = false
-  ) async throws -> Feed<JSON> {
+  ) async throws -> StreamingResponse<JSON> {
     guard usesGRPC else {
       let feed = try await http.stream("POST", "/v3" + path, body: requests.flatMap(JSON.encode))
-      Coverage.record("/v3" + path)
+      APICoverage.record("/v3" + path)
       return feed.compactMap { $0.result }
     }
-    let method = try #require(Methods.byPlace[path])
+    let method = try #require(RPCMethods.byGatewayPath[path])
     let exchange = try await http.node.openGRPC(method.path, token: http.token)
     for request in requests {
       exchange.send(message: try Self.encode(request, as: method.request), isLast: halfCloses)
     }
-    return Feed(exchange: exchange) {
+    return StreamingResponse(exchange: exchange) {
       let message = try await exchange.wait { $0.takeMessage() }
-      Coverage.record(method.path)
-      return try Self.decode(message, as: method.answer)
+      APICoverage.record(method.path)
+      return try Self.decode(message, as: method.response)
     }
   }
 
-  static func encode(_ request: [String: Any], as form: MessageForm) throws -> [UInt8] {
+  static func encode(_ request: [String: Any], as form: MessageSchema) throws -> [UInt8] {
     var scanner = JSONScanner(try JSON.encode(request)[...])
     return try form.message(from: &scanner)
   }
 
-  private static func decode(_ message: [UInt8], as form: MessageForm) throws -> JSON {
+  private static func decode(_ message: [UInt8], as form: MessageSchema) throws -> JSON {
     var writer = JSONWriter()
     try form.write(message[...], to: &writer)
     return JSON(writer.bytes)
   }
 
   /// - Parameter prefix: ends with a slash, whose successor is "0".
-  static func range(_ prefix: String, _ more: [String: Any] = [:]) -> [String: Any] {
-    more.merging(["key": prefix.base64, "range_end": (prefix.dropLast() + "0").base64]) { $1 }
+  static func range(_ prefix: String, _ fields: [String: Any] = [:]) -> [String: Any] {
+    fields.merging(["key": prefix.base64, "range_end": (prefix.dropLast() + "0").base64]) { $1 }
   }
 
   func put(_ key: String, _ value: String, lease: Int) async throws -> Int {
@@ -73,17 +74,17 @@ struct EtcdClient: Client {
       .header.revision.int
   }
 
-  func get(_ key: String, revision: Int) async throws -> Entry? {
+  func get(_ key: String, revision: Int) async throws -> KeyEntry? {
     try await call("/kv/range", ["key": key.base64, "revision": revision])
-      .kvs.list.first.map { Entry($0, text: \.decoded) }
+      .kvs.list.first.map { KeyEntry($0, text: \.decoded) }
   }
 
-  func list(_ prefix: String, limit: Int, descending: Bool) async throws -> Page {
+  func list(_ prefix: String, limit: Int, descending: Bool) async throws -> KeyPage {
     let order = descending ? "DESCEND" : "ASCEND"
     let page = try await call(
       "/kv/range", Self.range(prefix, ["limit": limit, "sort_order": order]))
-    let entries = page.kvs.list.map { Entry($0, text: \.decoded) }
-    return Page(entries: entries, total: page.count.int, hasMore: page.more.isTrue)
+    let entries = page.kvs.list.map { KeyEntry($0, text: \.decoded) }
+    return KeyPage(entries: entries, total: page.count.int, hasMore: page.more.isTrue)
   }
 
   func delete(_ key: String) async throws -> Int {
@@ -101,21 +102,21 @@ struct EtcdClient: Client {
     let result = try await call(
       "/kv/txn", ["compare": [compare], "success": puts, "failure": [read]])
     if result.succeeded.isTrue { return .written(revision: result.header.revision.int) }
-    return .conflict(Entry(result.responses[0].response_range.kvs[0], text: \.decoded))
+    return .conflict(KeyEntry(result.responses[0].response_range.kvs[0], text: \.decoded))
   }
 
   func compact(_ revision: Int) async throws {
     try await call("/kv/compaction", ["revision": revision])
   }
 
-  func watch(_ prefix: String, from revision: Int) async throws -> Feed<[String]> {
+  func watch(_ prefix: String, from revision: Int) async throws -> StreamingResponse<[String]> {
     let feed = try await stream(
       "/watch", [["create_request": Self.range(prefix, ["start_revision": revision])]])
     let first = try await feed.next()
     #expect(first.created.isTrue)
     guard !first.canceled.isTrue else {
       feed.exchange.close()
-      throw Rejection(status: 200, code: "canceled", message: first.cancel_reason.text)
+      throw ResponseError(status: 200, code: "canceled", message: first.cancel_reason.text)
     }
     return feed.compactMap { response in
       response.events.list.map { event in
@@ -145,48 +146,48 @@ struct EtcdClient: Client {
 
   func revoke(_ lease: Int) async throws { try await call("/lease/revoke", ["ID": lease]) }
 
-  func lock(_ name: String) async throws -> Holder {
+  func lock(_ name: String) async throws -> LockHandle {
     let lease = try await grant(ttl: 60)
     let key = try await call("/lock/lock", ["name": name.base64, "lease": lease]).key.decoded
     #expect(key == "\(name)/\(String(lease, radix: 16))")
-    return Holder(name: name, key: key, token: try await get(key)?.created ?? 0, lease: lease)
+    return LockHandle(name: name, key: key, token: try await get(key)?.created ?? 0, lease: lease)
   }
 
-  func unlock(_ holder: Holder) async throws {
+  func unlock(_ holder: LockHandle) async throws {
     try await call("/lock/unlock", ["key": holder.key.base64])
   }
 
-  func campaign(_ name: String, _ value: String) async throws -> Holder {
+  func campaign(_ name: String, _ value: String) async throws -> LockHandle {
     let lease = try await grant(ttl: 60)
     let won = try await call(
       "/election/campaign", ["name": name.base64, "lease": lease, "value": value.base64]
     ).leader
-    return Holder(
+    return LockHandle(
       name: won.name.decoded, key: won.key.decoded, token: won.rev.int, lease: won.lease.int)
   }
 
-  func proclaim(_ value: String, as holder: Holder) async throws {
+  func proclaim(_ value: String, as holder: LockHandle) async throws {
     try await call("/election/proclaim", ["leader": leaderKey(holder), "value": value.base64])
   }
 
   func leader(_ name: String) async throws -> String? {
     do {
       return try await call("/election/leader", ["name": name.base64]).kv.value.decoded
-    } catch let error as Rejection where error.message == "election: no leader" {
+    } catch let error as ResponseError where error.message == "election: no leader" {
       return nil
     }
   }
 
-  func resign(_ holder: Holder) async throws {
+  func resign(_ holder: LockHandle) async throws {
     try await call("/election/resign", ["leader": leaderKey(holder)])
   }
 
-  func observe(_ name: String) async throws -> Feed<String> {
+  func observe(_ name: String) async throws -> StreamingResponse<String> {
     try await stream("/election/observe", [["name": name.base64]], halfCloses: true)
       .compactMap { $0.kv.value.decoded }
   }
 
-  private func leaderKey(_ held: Holder) -> [String: Any] {
+  private func leaderKey(_ held: LockHandle) -> [String: Any] {
     ["name": held.name.base64, "key": held.key.base64, "rev": held.token, "lease": held.lease]
   }
 }

@@ -1,29 +1,29 @@
 import Testing
 
 /// HTTP requests of one user to one node, and the adapter for /v1.
-struct V1Client: Client {
-  let node: Node
+struct V1Client: APIClient {
+  let node: NodeConnectionPool
   var token: String?
 
   func open(
     _ method: String, _ target: String, body: [UInt8] = [], headers: [String: String] = [:]
-  ) async throws -> Exchange {
+  ) async throws -> ClientExchange {
     var headers = headers
     // etcd's clients send the bare token.
     headers["authorization"] = token.map { target.hasPrefix("/v3/") ? $0 : "Bearer \($0)" }
     return try await node.open(method, target, body: body, headers: headers)
   }
 
-  /// Throws a `Rejection` for an error status.
+  /// Throws a `ResponseError` for an error status.
   @discardableResult
   func send(
     _ method: String, _ target: String, body: [UInt8] = [], headers: [String: String] = [:]
-  ) async throws -> Reply {
+  ) async throws -> BufferedResponse {
     let exchange = try await open(method, target, body: body, headers: headers)
     let reply = try await exchange.complete()
     await node.reuse(exchange)
     if let rejection = reply.rejection { throw rejection }
-    if reply.status == 200 { Coverage.record(method, target) }
+    if reply.status == 200 { APICoverage.record(method, target) }
     return reply
   }
 
@@ -35,15 +35,15 @@ struct V1Client: Client {
     try await send(method, target, body: body.map(JSON.encode) ?? [], headers: headers).json
   }
 
-  /// A response of JSON lines or of server-sent events.
+  /// Opens a streaming response of JSON lines or server-sent events.
   func stream(
     _ method: String, _ target: String, body: [UInt8] = [], headers: [String: String] = [:]
-  ) async throws -> Feed<JSON> {
+  ) async throws -> StreamingResponse<JSON> {
     let exchange = try await open(method, target, body: body, headers: headers)
     let head = try await exchange.wait { $0.status == 200 ? $0 : nil }
     #expect(head.headers["x-accel-buffering"] == "no", "\(method) \(target)")
-    Coverage.record(method, target)
-    return Feed(exchange: exchange) { try await exchange.wait { $0.takeLine() } }
+    APICoverage.record(method, target)
+    return StreamingResponse(exchange: exchange) { try await exchange.wait { $0.takeLine() } }
       .compactMap { line in
         let json = JSON(line.starts(with: "data:".utf8) ? line.dropFirst(5) : line[...])
         return json == .null ? nil : json
@@ -53,7 +53,7 @@ struct V1Client: Client {
   private func find(_ target: String, orNil code: String = "not_found") async throws -> JSON? {
     do {
       return try await call("GET", target)
-    } catch let error as Rejection where error.status == 404 && error.code == code {
+    } catch let error as ResponseError where error.status == 404 && error.code == code {
       return nil
     }
   }
@@ -63,16 +63,16 @@ struct V1Client: Client {
     return try await send("PUT", "/v1/kv/\(key)\(query)", body: Array(value.utf8)).json.revision.int
   }
 
-  func get(_ key: String, revision: Int) async throws -> Entry? {
+  func get(_ key: String, revision: Int) async throws -> KeyEntry? {
     let query = revision == 0 ? "" : "?revision=\(revision)"
-    return try await find("/v1/kv/\(key)\(query)").map { Entry($0, text: \.text) }
+    return try await find("/v1/kv/\(key)\(query)").map { KeyEntry($0, text: \.text) }
   }
 
-  func list(_ prefix: String, limit: Int, descending: Bool) async throws -> Page {
+  func list(_ prefix: String, limit: Int, descending: Bool) async throws -> KeyPage {
     let order = descending ? "descending" : "ascending"
     let page = try await call("GET", "/v1/kv?prefix=\(prefix)&limit=\(limit)&order=\(order)")
-    let entries = page.items.list.map { Entry($0, text: \.text) }
-    return Page(entries: entries, total: page.count.int, hasMore: page.more.isTrue)
+    let entries = page.items.list.map { KeyEntry($0, text: \.text) }
+    return KeyPage(entries: entries, total: page.count.int, hasMore: page.more.isTrue)
   }
 
   func delete(_ key: String) async throws -> Int {
@@ -90,14 +90,14 @@ struct V1Client: Client {
     let result = try await call(
       "POST", "/v1/txn", ["compare": [compare], "success": puts, "failure": [read]])
     if result.succeeded.isTrue { return .written(revision: result.revision.int) }
-    return .conflict(Entry(result.results[0].range.items[0], text: \.text))
+    return .conflict(KeyEntry(result.results[0].range.items[0], text: \.text))
   }
 
   func compact(_ revision: Int) async throws {
     try await call("POST", "/v1/compact", ["revision": revision])
   }
 
-  func watch(_ prefix: String, from revision: Int) async throws -> Feed<[String]> {
+  func watch(_ prefix: String, from revision: Int) async throws -> StreamingResponse<[String]> {
     let query = revision == 0 ? "" : "&from_revision=\(revision)"
     let feed = try await stream("GET", "/v1/watch?prefix=\(prefix)\(query)")
     #expect(try await feed.next().watching.isTrue)
@@ -115,7 +115,7 @@ struct V1Client: Client {
   func renew(_ lease: Int) async throws -> Int {
     do {
       return try await call("POST", "/v1/leases/\(lease)/renew").ttl_ms.int / 1000
-    } catch let error as Rejection where error.code == "lease_not_found" {
+    } catch let error as ResponseError where error.code == "lease_not_found" {
       return 0
     }
   }
@@ -131,22 +131,22 @@ struct V1Client: Client {
 
   func revoke(_ lease: Int) async throws { try await call("DELETE", "/v1/leases/\(lease)") }
 
-  func lock(_ name: String) async throws -> Holder {
+  func lock(_ name: String) async throws -> LockHandle {
     let held = try await call("POST", "/v1/locks/\(name)", ["ttl": "60s", "wait": "60s"])
-    return Holder(name: held.name.text, token: held.token.int, lease: held.lease.int)
+    return LockHandle(name: held.name.text, token: held.token.int, lease: held.lease.int)
   }
 
-  func unlock(_ holder: Holder) async throws {
+  func unlock(_ holder: LockHandle) async throws {
     try await call("DELETE", "/v1/locks/\(holder.name)?token=\(holder.token)")
   }
 
-  func campaign(_ name: String, _ value: String) async throws -> Holder {
+  func campaign(_ name: String, _ value: String) async throws -> LockHandle {
     let held = try await call(
       "POST", "/v1/elections/\(name)", ["value": value, "ttl": "60s", "wait": "60s"])
-    return Holder(name: held.name.text, token: held.token.int, lease: held.lease.int)
+    return LockHandle(name: held.name.text, token: held.token.int, lease: held.lease.int)
   }
 
-  func proclaim(_ value: String, as holder: Holder) async throws {
+  func proclaim(_ value: String, as holder: LockHandle) async throws {
     try await call("PUT", "/v1/elections/\(holder.name)?token=\(holder.token)", ["value": value])
   }
 
@@ -154,11 +154,11 @@ struct V1Client: Client {
     try await find("/v1/elections/\(name)")?.value.text
   }
 
-  func resign(_ holder: Holder) async throws {
+  func resign(_ holder: LockHandle) async throws {
     try await call("DELETE", "/v1/elections/\(holder.name)?token=\(holder.token)")
   }
 
-  func observe(_ name: String) async throws -> Feed<String> {
+  func observe(_ name: String) async throws -> StreamingResponse<String> {
     try await stream("GET", "/v1/elections/\(name)/watch")
       .compactMap { $0.token == .null ? nil : $0.value.text }
   }

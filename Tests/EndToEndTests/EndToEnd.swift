@@ -1,9 +1,9 @@
 import TestTraits
 import Testing
 
-/// Tests of the programs as people run them: real processes, sockets and disks. One test at a time,
-/// because each has a cluster to itself.
+/// Tests of the binaries with real processes, sockets and disks. They run serially because each
+/// starts its own cluster.
 @Suite(
-  "End to end", .serialized, .timeLimit(.minutes(3)), .watched(for: .seconds(240)),
+  "End to end", .serialized, .timeLimit(.minutes(3)), .watchdog(after: .seconds(240)),
   .realClusters, .realTime)
 enum EndToEnd {}

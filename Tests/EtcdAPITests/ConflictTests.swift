@@ -9,13 +9,14 @@ import Testing
 @Suite("Requests that depend on a read, while other clients write")
 struct ConflictTests {
   private let client = KVClient()
-  private let touch = TxnRequest.Step.put(PutRequest(key: bytes("k"), keepsValue: true))
+  private let touch = TxnRequest.Step.put(PutRequest(key: bytes("k"), ignoreValue: true))
 
   init() { client.port.apply(.put(Put(key: bytes("k"), value: bytes("0")))) }
 
-  /// Runs `request` while another client changes the key's value before each of its first writes.
+  /// Runs `request` while another client changes the key before each of the first `conflicts` write
+  /// attempts.
   private func run(
-    _ request: TxnRequest.Step, conflicts: Int, each: @escaping () -> Void = {}
+    _ request: TxnRequest.Step, conflicts: Int, afterConflict: @escaping () -> Void = {}
   ) throws -> (response: String, writes: Int) {
     var writes = 0
     client.port.beforeRequest = { [unowned port = client.port] request in
@@ -23,7 +24,7 @@ struct ConflictTests {
       writes += 1
       guard writes <= conflicts else { return }
       port.apply(.put(Put(key: bytes("k"), value: bytes("\(writes)"))))
-      each()
+      afterConflict()
     }
     defer { client.port.beforeRequest = { _ in } }
     return (try client.run(request), writes)
@@ -35,18 +36,18 @@ struct ConflictTests {
     #expect(try client.run(.range(RangeRequest(span: span("k")))).contains("k=3/1 c2 m6"))
   }
 
-  @Test("it gives up after a fixed number of conflicts", arguments: [true, false])
+  @Test("retries stop after a fixed number of conflicts", arguments: [true, false])
   func bounded(inTransaction: Bool) throws {
     let (response, writes) = try run(inTransaction ? .transaction([touch]) : touch, conflicts: 50)
     #expect(response.hasPrefix("error aborted:") && writes == 32)
   }
 
-  @Test("it stops when the client has left")
+  @Test("retries stop when the client cancels")
   func cancelled() throws {
-    #expect(try run(touch, conflicts: 5, each: client.cancel) == ("no response", 1))
+    #expect(try run(touch, conflicts: 5, afterConflict: client.cancel) == ("no response", 1))
   }
 
-  @Test("it stops at the deadline")
+  @Test("retries stop at the deadline")
   func deadline() throws {
     let result = try run(touch, conflicts: 5) { client.loop.advanceTime(by: .seconds(4)) }
     #expect(result == ("error unavailable: etcdserver: request timed out", 2))
@@ -54,13 +55,13 @@ struct ConflictTests {
 
   @Test("ignore_lease does not conflict with a change of the value")
   func leaseAlone() throws {
-    let put = PutRequest(key: bytes("k"), value: bytes("new"), keepsLease: true)
+    let put = PutRequest(key: bytes("k"), value: bytes("new"), ignoreLease: true)
     #expect(try run(.put(put), conflicts: 5) == ("put@4 []", 1))
   }
 
   @Test("ignore_lease does not create a key that was deleted meanwhile")
   func deleted() throws {
-    let put = PutRequest(key: bytes("k"), keepsLease: true)
+    let put = PutRequest(key: bytes("k"), ignoreLease: true)
     let result = try run(.put(put), conflicts: 1) {
       client.port.apply(.delete(Delete(range: .all)))
     }
@@ -82,10 +83,10 @@ struct ConflictTests {
     let keys = (0..<6).map { bytes("k\($0)") }
     for key in keys { client.port.apply(.put(Put(key: key, value: value("v", size: 900_000)))) }
     #expect(
-      try client.run(keys.map { .put(PutRequest(key: $0, keepsValue: true)) })
+      try client.run(keys.map { .put(PutRequest(key: $0, ignoreValue: true)) })
         .contains("the values that ignore_value keeps exceed"))
     #expect(
-      try client.run(keys.map { .put(PutRequest(key: $0, keepsLease: true)) })
+      try client.run(keys.map { .put(PutRequest(key: $0, ignoreLease: true)) })
         .hasPrefix("txn@9 true"))
   }
 

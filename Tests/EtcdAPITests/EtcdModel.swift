@@ -2,8 +2,8 @@ import BinaryCodec
 
 @testable import EtcdAPI
 
-/// etcd's KV semantics in the simplest form: a copy of all keys for each revision, and no limits.
-/// Its responses have the form of `KVClient`'s.
+/// A reference model of etcd's KV semantics, with a copy of all keys per revision and no limits.
+/// Responses use the same text format as `KVClient`.
 struct EtcdModel {
   struct Item {
     var key: Bytes
@@ -20,7 +20,7 @@ struct EtcdModel {
     }
   }
 
-  private struct MissingKey: Error {}
+  private struct MissingKeyError: Error {}
 
   /// The keys at revision 1, 2 and so on.
   private var history: [[Bytes: Item]] = [[:]]
@@ -42,16 +42,16 @@ struct EtcdModel {
 
   private mutating func perform(_ step: TxnRequest.Step, isNested: Bool) throws -> String {
     switch step {
-    case .none: throw MissingKey()
+    case .none: throw MissingKeyError()
     case .range(let request): return read(request)
     case .put(let put):
       let old = current[put.key]
-      if old == nil, put.keepsValue || put.keepsLease { throw MissingKey() }
+      if old == nil, put.ignoreValue || put.ignoreLease { throw MissingKeyError() }
       hasWritten = true
       current[put.key] = Item(
-        key: put.key, value: put.keepsValue ? old?.value ?? [] : put.value,
+        key: put.key, value: put.ignoreValue ? old?.value ?? [] : put.value,
         create: old?.create ?? revision, mod: revision, version: (old?.version ?? 0) + 1,
-        lease: put.keepsLease ? old?.lease ?? 0 : put.lease)
+        lease: put.ignoreLease ? old?.lease ?? 0 : put.lease)
       return "put@\(revision) \([old].compactMap { put.wantsPrevious ? $0?.text : nil })"
     case .delete(let delete):
       let old = Self.items(delete.span, in: current)
@@ -75,7 +75,7 @@ struct EtcdModel {
     }.sorted { $0.key.lexicographicallyPrecedes($1.key) }
   }
 
-  /// On the state before the transaction.
+  /// Evaluates the comparison against the state before the transaction.
   private func holds(_ comparison: CompareRequest) -> Bool {
     let found = Self.items(comparison.span, in: history[history.count - 1])
     let missing = Item(key: [], value: [], create: 0, mod: 0, version: 0, lease: 0)
@@ -90,8 +90,9 @@ struct EtcdModel {
   private func read(_ request: RangeRequest) -> String {
     let state = request.revision > 0 ? history[Int(request.revision) - 1] : current
     let all = Self.items(request.span, in: state)
-    func admits(_ bounds: RangeRequest.Bounds, _ number: Int64) -> Bool {
-      (bounds.least == 0 || number >= bounds.least) && (bounds.most == 0 || number <= bounds.most)
+    func admits(_ bounds: RangeRequest.RevisionBounds, _ number: Int64) -> Bool {
+      (bounds.minimum == 0 || number >= bounds.minimum)
+        && (bounds.maximum == 0 || number <= bounds.maximum)
     }
     func precedes(_ a: Item, _ b: Item) -> Bool {
       switch request.target {

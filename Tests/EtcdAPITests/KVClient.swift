@@ -7,35 +7,35 @@ import RaftTypes
 /// Calls the KV service with protobuf messages, which is fast enough for large values, and returns
 /// each response as a short text.
 final class KVClient: CallOutput {
-  let port: StorePort
+  let port: SingleNodePort
   let loop = EmbeddedEventLoop()
   let server: EtcdServer
-  private var call: OpenCall?
+  private var call: ActiveCall?
   private var response: [UInt8] = []
-  private var status: Status?
+  private var status: GRPCStatus?
 
-  init(level: Level = .newest) {
-    port = StorePort(level: level)
+  init(level: FeatureLevel = .newest) {
+    port = SingleNodePort(level: level)
     server = EtcdServer(on: loop, port: port)
   }
 
-  func send(_ message: [UInt8], taken: (() -> Void)?) { response = message }
-  func send(_ message: FieldWriter, taken: (() -> Void)?) {
+  func send(_ message: [UInt8], onSent taken: (() -> Void)?) { response = message }
+  func send(_ message: ProtobufWriter, onSent taken: (() -> Void)?) {
     response = MessageEncoder.bytes(of: message)
   }
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) { body() }
-  func abort() { end(Status(.unavailable, "aborted")) }
+  func abort() { end(GRPCStatus(.unavailable, "aborted")) }
 
-  func end(_ status: Status) { self.status = status }
+  func end(_ status: GRPCStatus) { self.status = status }
 
-  /// The client gives up the call that is under way.
+  /// Cancels the call in progress.
   func cancel() { call?.stop() }
 
   /// Sends the operation as a call of its own.
   /// - Returns: "error CODE: MESSAGE" for an error, "no response" if the call did not end.
   @discardableResult
   func run(_ step: TxnRequest.Step) throws -> String {
-    var writer = FieldWriter()
+    var writer = ProtobufWriter()
     let kind = writer.encode(step)
     let method = ["Range", "Put", "DeleteRange", "Txn"][kind - 1]
     status = nil
@@ -57,33 +57,33 @@ final class KVClient: CallOutput {
 
   /// - Parameter kind: the field number of the response in `ResponseOp`.
   private static func text(of message: Bytes, kind: Int) throws -> String {
-    let fields = try Fields(message)
-    let revision = try Fields(try fields.bytes(1)).number(3)
+    let fields = try ProtobufFields(message)
+    let revision = try ProtobufFields(try fields.bytes(1)).number(3)
     let items = { (number: Int) in try fields.all(number).map(item) }
     switch kind {
     case 1: return "range@\(revision) \(try items(2)) \(try fields.tail())"
     case 2: return "put@\(revision) \(try items(2))"
     case 3: return "delete@\(revision) \(try fields.number(2)) \(try items(3))"
     default:
-      let responses = try fields.all(3).flatMap { try Fields($0).fields }
+      let responses = try fields.all(3).flatMap { try ProtobufFields($0).fields }
         .map { try text(of: try $0.bytes(), kind: $0.number) }
       return "txn@\(revision) \(try fields.number(2) == 1) (\(responses.joined(separator: "; ")))"
     }
   }
 
   private static func item(_ message: Bytes) throws -> String {
-    let fields = try Fields(message)
+    let fields = try ProtobufFields(message)
     return try EtcdModel.Item(
       key: fields.bytes(1), value: fields.bytes(5), create: fields.number(2), mod: fields.number(3),
       version: fields.number(4), lease: fields.number(6)
     ).text
   }
 
-  private struct Fields {
-    var fields: [FieldReader.Field] = []
+  private struct ProtobufFields {
+    var fields: [ProtobufReader.Field] = []
 
     init(_ message: Bytes) throws {
-      var reader = FieldReader(message)
+      var reader = ProtobufReader(message)
       while let field = try reader.next() { fields.append(field) }
     }
 
@@ -98,7 +98,7 @@ final class KVClient: CallOutput {
   }
 }
 
-extension FieldWriter {
+extension ProtobufWriter {
   /// Writes the fields of the operation's request.
   /// - Returns: its field number in `RequestOp`.
   fileprivate mutating func encode(_ step: TxnRequest.Step) -> Int {
@@ -110,8 +110,8 @@ extension FieldWriter {
       let numbers = [
         (3, range.limit), (4, range.revision), (5, Int64(range.order)), (6, Int64(range.target)),
         (8, range.keysOnly ? 1 : 0), (9, range.countOnly ? 1 : 0),
-        (10, range.modRevisions.least), (11, range.modRevisions.most),
-        (12, range.createRevisions.least), (13, range.createRevisions.most),
+        (10, range.modRevisions.minimum), (11, range.modRevisions.maximum),
+        (12, range.createRevisions.minimum), (13, range.createRevisions.maximum),
       ]
       for (field, number) in numbers { write(field, number) }
       return 1
@@ -120,8 +120,8 @@ extension FieldWriter {
       write(2, put.value)
       write(3, put.lease)
       write(4, put.wantsPrevious)
-      write(5, put.keepsValue)
-      write(6, put.keepsLease)
+      write(5, put.ignoreValue)
+      write(6, put.ignoreLease)
       return 2
     case .delete(let delete):
       write(1, delete.span.key)
@@ -132,7 +132,7 @@ extension FieldWriter {
       for comparison in transaction.compare { write(1) { $0.encode(comparison) } }
       for (field, branch) in [(2, transaction.success), (3, transaction.failure)] {
         for step in branch {
-          var request = FieldWriter()
+          var request = ProtobufWriter()
           let kind = request.encode(step)
           write(field) { $0.writeElement(kind, request.bytes[...]) }
         }
@@ -152,7 +152,7 @@ extension FieldWriter {
 
 func bytes(_ text: String) -> Bytes { Array(text.utf8)[...] }
 
-/// One key, or with `end` a range.
+/// Returns a single key, or a range if `end` is given.
 func span(_ key: String, _ end: String = "") -> KeySpan {
   KeySpan(key: bytes(key), end: bytes(end))
 }

@@ -12,7 +12,7 @@ struct LargeResultTests {
   private let all = TxnRequest.Step.range(RangeRequest(span: span("k", "l")))
   private let marker = TxnRequest.Step.put(PutRequest(key: bytes("z")))
 
-  /// Six keys of 900 KB, at revisions 2 to 7.
+  /// Stores six keys with 900 KB values, at revisions 2 to 7.
   init() {
     for index in 0..<6 {
       client.port.apply(.put(Put(key: bytes("k\(index)"), value: value("v", size: 900_000))))
@@ -23,10 +23,10 @@ struct LargeResultTests {
 
   /// Another client writes and compacts between a transaction and the reading of its ranges.
   private func compactBeforeReads(times: Int) {
-    var left = times
+    var remaining = times
     client.port.beforeView = { [unowned port = client.port] in
-      guard left > 0 else { return }
-      left -= 1
+      guard remaining > 0 else { return }
+      remaining -= 1
       port.apply(.put(Put(key: bytes("other"), value: [])))
       port.apply(.compact(port.store.revision))
     }
@@ -53,7 +53,7 @@ struct LargeResultTests {
     #expect(response.hasPrefix("delete@8 6 ") && itemCount(response) == 6)
   }
 
-  @Test("a read-only transaction that a compaction overtakes starts again, but not for ever")
+  @Test("a read-only transaction is retried after a compaction, a limited number of times")
   func compactedRead() throws {
     compactBeforeReads(times: 2)
     #expect(itemCount(try client.run([all])) == 6)
@@ -74,7 +74,7 @@ struct LargeResultTests {
   @Test("no further range is read after the client has left")
   func cancelled() throws {
     client.port.offloaded = []
-    try client.run(Array(repeating: all, count: Limits.rangesAtOnce + 1))
+    try client.run(Array(repeating: all, count: Limits.inlineRanges + 1))
     client.cancel()
     try #require(client.port.offloaded?.count == 1)
     let job = client.port.offloaded?.removeFirst()

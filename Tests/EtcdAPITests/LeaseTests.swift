@@ -2,42 +2,42 @@ import Testing
 
 @testable import EtcdAPI
 
-@Suite("Leases, as etcd's clients know them")
+@Suite("etcd-compatible leases")
 struct LeaseTests {
   @Test("all 64 bits of an id survive")
   func longID() {
     let id = Int64(1) << 62 + 1
     #expect(
-      Client().ask("/lease/grant", "{\"TTL\":\"30\",\"ID\":\"\(id)\"}")
+      JSONGatewayClient().post("/lease/grant", "{\"TTL\":\"30\",\"ID\":\"\(id)\"}")
         == "{\"header\":{\"revision\":\"1\"},\"ID\":\"\(id)\",\"TTL\":\"30\"}")
   }
 
-  @Test("a lease that is gone has no time to live, and is no error")
-  func gone() {
-    let client = Client()
+  @Test("keep-alive and time-to-live of a missing lease return no TTL rather than an error")
+  func missingLease() {
+    let client = JSONGatewayClient()
     #expect(
-      client.ask("/lease/keepalive", #"{"ID":1}"#)
+      client.post("/lease/keepalive", #"{"ID":1}"#)
         == #"{"result":{"header":{"revision":"1"},"ID":"1"}}"#)
     #expect(
-      client.ask("/lease/timetolive", #"{"ID":1}"#)
+      client.post("/lease/timetolive", #"{"ID":1}"#)
         == #"{"header":{"revision":"1"},"ID":"1","TTL":"-1"}"#)
-    let refused = "404 etcdserver: requested lease not found"
-    #expect(client.ask("/lease/revoke", #"{"ID":1}"#) == refused)
-    #expect(client.ask("/kv/put", "{\"key\":<a>,\"lease\":1}") == refused)
+    let rejection = "404 etcdserver: requested lease not found"
+    #expect(client.post("/lease/revoke", #"{"ID":1}"#) == rejection)
+    #expect(client.post("/kv/put", "{\"key\":<a>,\"lease\":1}") == rejection)
   }
 
-  @Test("a key written without its lease outlives it, and the others go in one revision")
+  @Test("a revoke deletes the attached keys in one revision and keeps a detached key")
   func revoked() {
-    let client = Client()
-    _ = client.ask("/lease/grant", #"{"TTL":30,"ID":9}"#)
-    for key in ["a", "b", "c"] { _ = client.ask("/kv/put", "{\"key\":<\(key)>,\"lease\":9}") }
-    _ = client.ask("/kv/put", "{\"key\":<b>}")
+    let client = JSONGatewayClient()
+    _ = client.post("/lease/grant", #"{"TTL":30,"ID":9}"#)
+    for key in ["a", "b", "c"] { _ = client.post("/kv/put", "{\"key\":<\(key)>,\"lease\":9}") }
+    _ = client.post("/kv/put", "{\"key\":<b>}")
     #expect(
-      client.ask("/lease/timetolive", #"{"ID":9,"keys":true}"#)
+      client.post("/lease/timetolive", #"{"ID":9,"keys":true}"#)
         == json(
           #"{"header":{"revision":"5"},"ID":"9","TTL":"29","grantedTTL":"30","keys":[<a>,<c>]}"#))
-    let watch = client.follow("{\"create_request\":{\"key\":<a>,\"range_end\":<z>}}")
-    #expect(client.ask("/lease/revoke", #"{"ID":9}"#) == #"{"header":{"revision":"6"}}"#)
+    let watch = client.watch("{\"create_request\":{\"key\":<a>,\"range_end\":<z>}}")
+    #expect(client.post("/lease/revoke", #"{"ID":9}"#) == #"{"header":{"revision":"6"}}"#)
     #expect(
       watch.lines.last
         == json(

@@ -7,10 +7,11 @@ import Testing
 
 @Suite("Maintenance calls and lease listings")
 struct MaintenanceTests {
-  private let client = Client()
+  private let client = JSONGatewayClient()
 
-  private func hash(at revision: Int, _ client: Client) -> Substring? {
-    client.ask("/maintenance/hashkv", #"{"revision":\#(revision)}"#).firstMatch(of: /"hash":\d+/)?.0
+  private func hash(at revision: Int, _ client: JSONGatewayClient) -> Substring? {
+    client.post("/maintenance/hashkv", #"{"revision":\#(revision)}"#).firstMatch(of: /"hash":\d+/)?
+      .0
   }
 
   @Test("HashKV of a revision stays the same while the store goes on and frees history")
@@ -22,40 +23,40 @@ struct MaintenanceTests {
     #expect(Set(hashes).count == 3 && hash(at: 0, client) == hashes[2])
     for _ in 0..<100 { client.port.apply(.put(Put(key: bytes("k1"), value: []))) }
     #expect([300, 301, 302].map { hash(at: $0, client) } == hashes)
-    #expect(client.ask("/maintenance/hashkv", #"{"revision":289}"#).hasSuffix("been compacted"))
-    #expect(client.ask("/maintenance/hashkv", #"{"revision":999}"#).hasSuffix("future revision"))
+    #expect(client.post("/maintenance/hashkv", #"{"revision":289}"#).hasSuffix("been compacted"))
+    #expect(client.post("/maintenance/hashkv", #"{"revision":999}"#).hasSuffix("future revision"))
   }
 
   @Test("NOSPACE is listed while the leader rejects writes")
   func alarm() {
-    #expect(!client.ask("/maintenance/alarm", "{}").contains("alarms"))
-    client.port.remarks = [NodeStatus.memoryFullRemark]
+    #expect(!client.post("/maintenance/alarm", "{}").contains("alarms"))
+    client.port.warnings = [NodeStatus.memoryFullWarning]
     #expect(
-      client.ask("/maintenance/alarm", "{}").contains(#"[{"memberID":"1","alarm":"NOSPACE"}]"#))
-    #expect(client.ask("/maintenance/status", "{}").contains("alarm:NOSPACE"))
-    #expect(!client.ask("/maintenance/alarm", #"{"alarm":"CORRUPT"}"#).contains("alarms"))
+      client.post("/maintenance/alarm", "{}").contains(#"[{"memberID":"1","alarm":"NOSPACE"}]"#))
+    #expect(client.post("/maintenance/status", "{}").contains("alarm:NOSPACE"))
+    #expect(!client.post("/maintenance/alarm", #"{"alarm":"CORRUPT"}"#).contains("alarms"))
   }
 
   @Test("Status reports the memory in use and its limit, and a full disk")
   func status() {
-    let status = client.ask("/maintenance/status", "{}")
+    let status = client.post("/maintenance/status", "{}")
     #expect(status.contains(#""dbSize":"300""#) && status.contains(#""dbSizeQuota":"4000""#))
     #expect(!status.contains("errors"))
-    client.port.remarks = [NodeStatus.diskFullRemark]
-    #expect(client.ask("/maintenance/status", "{}").contains("has a full disk"))
+    client.port.warnings = [NodeStatus.diskFullWarning]
+    #expect(client.post("/maintenance/status", "{}").contains("has a full disk"))
   }
 
   @Test("a snapshot is padded to 512 bytes and ends with its SHA-256")
   func snapshot() throws {
-    let wire = try Wire()
-    wire.port.snapshotChunks = [Array("ab".utf8), Array("c".utf8)]
-    let answer = try wire.ask("/etcdserverpb.Maintenance/Snapshot", [])
+    let grpc = try EmbeddedGRPCConnection()
+    grpc.port.snapshotChunks = [Array("ab".utf8), Array("c".utf8)]
+    let response = try grpc.call("/etcdserverpb.Maintenance/Snapshot", [])
     var file: [UInt8] = []
-    for message in answer.messages {
-      var reader = FieldReader(message[...])
+    for message in response.messages {
+      var reader = ProtobufReader(message[...])
       while let field = try reader.next() { if field.number == 3 { file += try field.bytes() } }
     }
-    #expect(answer.grpcStatus == "0" && wire.port.snapshotsSent == 1)
+    #expect(response.grpcStatus == "0" && grpc.port.snapshotsSent == 1)
     #expect(file.count == 544 && file.prefix(512) == bytes("abc") + Array(repeating: 0, count: 509))
     #expect(file[512..<516] == [176, 100, 68, 101])
   }
@@ -63,17 +64,17 @@ struct MaintenanceTests {
   @Test("leases are listed by expiry, and then by their last renewal")
   func leaseOrder() {
     for (id, seconds) in [(9, 60), (7, 30), (8, 30), (3, 30)] {
-      _ = client.ask("/lease/grant", #"{"TTL":\#(seconds),"ID":\#(id)}"#)
+      _ = client.post("/lease/grant", #"{"TTL":\#(seconds),"ID":\#(id)}"#)
     }
-    _ = client.ask("/lease/keepalive", #"{"ID":7}"#)
-    let ids = client.ask("/lease/leases", "{}").matches(of: /"ID":"(\d)"/).map(\.1)
+    _ = client.post("/lease/keepalive", #"{"ID":7}"#)
+    let ids = client.post("/lease/leases", "{}").matches(of: /"ID":"(\d)"/).map(\.1)
     #expect(ids == ["8", "3", "7", "9"])
   }
 
   @Test("a transaction's events come in the order of its operations")
   func eventOrder() {
-    let watch = client.follow(#"{"create_request":{"key":<a>,"range_end":<z>}}"#)
-    _ = client.ask(
+    let watch = client.watch(#"{"create_request":{"key":<a>,"range_end":<z>}}"#)
+    _ = client.post(
       "/kv/txn", #"{"success":[{"request_put":{"key":<c>}},{"request_put":{"key":<b>}}]}"#)
     #expect(watch.lines.last?.matches(of: /"key":"(\w+)/).map(\.1) == ["Yw", "Yg"])
   }
@@ -81,6 +82,6 @@ struct MaintenanceTests {
   @Test("a second write of a key is rejected, though it keeps the value of a key that is missing")
   func duplicateOfMissingKey() {
     let puts = #"{"request_put":{"key":<x>}},{"request_put":{"key":<x>,"ignore_value":true}}"#
-    #expect(client.ask("/kv/txn", #"{"failure":[\#(puts)]}"#).hasSuffix("given in txn request"))
+    #expect(client.post("/kv/txn", #"{"failure":[\#(puts)]}"#).hasSuffix("given in txn request"))
   }
 }

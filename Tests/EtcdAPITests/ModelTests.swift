@@ -10,21 +10,22 @@ import Testing
 struct ModelTests {
   @Test(
     "random requests get the model's responses when the keys fill several pages", .optimized,
-    arguments: [(1, Level(3)), (2, .newest), (3, .newest)] as [(UInt64, Level)])
-  func largeValues(seed: UInt64, level: Level) throws {
-    try compare(RandomRequests(seed: seed, largeSize: 1_100_000), rounds: 60, level: level)
+    arguments: [(1, FeatureLevel(3)), (2, .newest), (3, .newest)] as [(UInt64, FeatureLevel)])
+  func largeValues(seed: UInt64, level: FeatureLevel) throws {
+    try compare(RandomRequestGenerator(seed: seed, largeSize: 1_100_000), rounds: 60, level: level)
   }
 
   @Test(
     "random requests get the model's responses with negative operands and lease IDs", .optimized)
   func smallValues() throws {
-    try compare(RandomRequests(seed: 4, largeSize: 8), rounds: 1500, level: .newest)
+    try compare(RandomRequestGenerator(seed: 4, largeSize: 8), rounds: 1500, level: .newest)
   }
 
-  private func compare(_ generator: RandomRequests, rounds: Int, level: Level) throws {
+  private func compare(_ generator: RandomRequestGenerator, rounds: Int, level: FeatureLevel) throws
+  {
     var (generator, model) = (generator, EtcdModel())
     let client = KVClient(level: level)
-    for id in RandomRequests.leases where id != 0 {
+    for id in RandomRequestGenerator.leases where id != 0 {
       client.port.apply(.lease(.grant(id: LeaseID(UInt64(bitPattern: id)), timeToLive: 60_000)))
     }
     for round in 0..<rounds {

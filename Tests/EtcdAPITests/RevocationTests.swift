@@ -7,28 +7,28 @@ import Testing
 
 @testable import EtcdAPI
 
-@Suite("A call that waits is checked against the state that it reads")
+@Suite("A delayed call is authorized against the state that it reads")
 struct RevocationTests {
   enum Revocation: CaseIterable {
     case none, deletedUser, revokedRole, newPassword
   }
 
-  enum Read: CaseIterable {
+  enum ReadMethod: CaseIterable {
     case range, rangeStream, readingTransaction, writingTransaction, leases, hashKV, snapshot
   }
 
-  /// Keeps a call waiting for memory, and takes every credential for the user `ann`.
+  /// Keeps a call waiting for memory, and authenticates every credential as the user `ann`.
   private final class SlowClient: CallOutput, Authenticator {
-    let port = StorePort()
+    let port = SingleNodePort()
     let server: EtcdServer
     var waiting: (() -> Void)?
     var isAdmitted = false
     var messages = 0
-    var status: Status?
+    var status: GRPCStatus?
 
     init(role: String) {
       server = EtcdServer(on: EmbeddedEventLoop(), port: port)
-      // More than a transaction's own result holds.
+      // Together these values exceed the size limit of a transaction result.
       let large = value("v", size: 900_000)
       for key in 1...6 { port.apply(.put(Put(key: bytes("k\(key)"), value: large))) }
       port.apply(
@@ -57,29 +57,31 @@ struct RevocationTests {
       if isAdmitted { body() } else { waiting = body }
     }
 
-    func send(_ message: [UInt8], taken: (() -> Void)?) {
+    func send(_ message: [UInt8], onSent taken: (() -> Void)?) {
       messages += 1
       taken?()
     }
 
-    func send(_ message: FieldWriter, taken: (() -> Void)?) { send([UInt8](), taken: taken) }
-    func end(_ status: Status) { self.status = status }
+    func send(_ message: ProtobufWriter, onSent taken: (() -> Void)?) {
+      send([UInt8](), onSent: taken)
+    }
+    func end(_ status: GRPCStatus) { self.status = status }
     func abort() {}
 
     var generation: UInt64 { port.store.rightsHash }
 
     func identify(
-      _ credential: Credential, isWanted: @escaping () -> Bool,
+      _ credential: Credential, isStillNeeded isWanted: @escaping () -> Bool,
       _ completion: @escaping Completion<Caller>
     ) { completion(.success(.user("ann", password: password(of: "ann")?.number ?? 0))) }
 
     func logIn(
-      _ user: String, password: Bytes, isWanted: @escaping () -> Bool,
+      _ user: String, password: Bytes, isStillNeeded isWanted: @escaping () -> Bool,
       _ completion: @escaping Completion<AccessToken>
     ) { Issue.record("no test logs in") }
 
     func hash(
-      _ password: Bytes, isWanted: @escaping () -> Bool,
+      _ password: Bytes, isStillNeeded isWanted: @escaping () -> Bool,
       _ completion: @escaping Completion<PasswordRecord>
     ) { completion(.success(Self.record)) }
 
@@ -92,13 +94,13 @@ struct RevocationTests {
     }
   }
 
-  private func request(_ read: Read) -> (method: String, message: [UInt8]) {
-    // A sort by value always leaves the event loop, and so waits for memory.
-    var range = FieldWriter()
+  private func request(_ read: ReadMethod) -> (method: String, message: [UInt8]) {
+    // A sort by value always runs off the event loop, so it must first reserve memory.
+    var range = ProtobufWriter()
     range.write(1, "k")
     range.write(2, "l")
-    range.write(6, Int64(RangeRequest.Target.value.rawValue))
-    var transaction = FieldWriter()
+    range.write(6, Int64(RangeRequest.SortTarget.value.rawValue))
+    var transaction = ProtobufWriter()
     transaction.write(2) { $0.write(1, range.bytes[...]) }
     if read == .writingTransaction { transaction.write(2) { $0.write(2) { $0.write(1, "z") } } }
     return switch read {
@@ -111,8 +113,8 @@ struct RevocationTests {
     }
   }
 
-  @Test("after a wait for memory", arguments: Read.allCases, Revocation.allCases)
-  func waitForMemory(read: Read, revocation: Revocation) throws {
+  @Test("after a wait for memory", arguments: ReadMethod.allCases, Revocation.allCases)
+  func waitForMemory(read: ReadMethod, revocation: Revocation) throws {
     let role = [.hashKV, .snapshot].contains(read) ? "root" : "app"
     let client = SlowClient(role: role)
     let (method, message) = request(read)
@@ -128,8 +130,8 @@ struct RevocationTests {
       #expect(client.status == .ok && client.messages > 0)
       return
     }
-    let denial: Status = revocation == .revokedRole ? .forbidden : .badToken
-    let written = Status.applied(at: client.port.store.revision, succeeded: true, but: denial)
+    let denial: GRPCStatus = revocation == .revokedRole ? .forbidden : .badToken
+    let written = GRPCStatus.applied(at: client.port.store.revision, succeeded: true, but: denial)
     #expect(client.status == (read == .writingTransaction ? written : denial))
     #expect(client.messages == 0)
   }
@@ -142,7 +144,7 @@ struct RevocationTests {
     client.revoke(revocation, role: "root")
     call.receive([])
     call.inputEnded()
-    let denial: Status = revocation == .revokedRole ? .forbidden : .badToken
+    let denial: GRPCStatus = revocation == .revokedRole ? .forbidden : .badToken
     #expect(client.status == (revocation == .none ? .ok : denial))
   }
 }

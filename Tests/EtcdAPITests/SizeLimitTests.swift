@@ -6,7 +6,7 @@ import Testing
 
 @Suite("etcd's API has the size limits of every other protocol")
 struct SizeLimitTests {
-  private let client = Client()
+  private let client = JSONGatewayClient()
   private let key = String(repeating: "k", count: SizeLimits.keyBytes)
   private let tooLarge = "400 etcdserver: request is too large"
 
@@ -19,26 +19,27 @@ struct SizeLimitTests {
       {"compare":[{"key":<\(key)>,"target":"MOD"}],"failure":[{"request_range":{"key":<\(key)>}}],\
       "success":[{"request_put":{"key":<\(key)>,"value":"\(value)"}}]}
       """
-    #expect(client.ask("/kv/txn", write).contains(#""succeeded":true"#))
-    #expect(client.ask("/kv/put", #"{"key":<\#(key)>,"ignore_value":true}"#).hasPrefix("{"))
-    #expect(client.ask("/kv/put", #"{"key":<a>,"value":"\#(value)AA=="}"#) == tooLarge)
+    #expect(client.post("/kv/txn", write).contains(#""succeeded":true"#))
+    #expect(client.post("/kv/put", #"{"key":<\#(key)>,"ignore_value":true}"#).hasPrefix("{"))
+    #expect(client.post("/kv/put", #"{"key":<a>,"value":"\#(value)AA=="}"#) == tooLarge)
   }
 
   @Test("a client can page past the longest key")
   func paging() {
-    _ = client.ask("/kv/put", "{\"key\":<z>}")
-    let page = client.ask("/kv/range", #"{"key":<\#(key)\#u{0}>,"range_end":"AA=="}"#)
+    _ = client.post("/kv/put", "{\"key\":<z>}")
+    let page = client.post("/kv/range", #"{"key":<\#(key)\#u{0}>,"range_end":"AA=="}"#)
     #expect(page.contains(#""count":"1""#))
   }
 
   @Test("locks and elections create no key that a put could not")
-  func placeKeys() {
-    _ = client.ask("/lease/grant", #"{"TTL":10,"ID":5}"#)
+  func waiterKeys() {
+    _ = client.post("/lease/grant", #"{"TTL":10,"ID":5}"#)
     for call in ["/lock/lock", "/election/campaign"] {
-      #expect(client.ask(call, #"{"name":<\#(key)>,"lease":5}"#) == tooLarge)
+      #expect(client.post(call, #"{"name":<\#(key)>,"lease":5}"#) == tooLarge)
     }
-    #expect(client.ask("/election/proclaim", #"{"leader":{"key":<\#(key)k>}}"#) == tooLarge)
-    #expect(client.ask("/election/proclaim", #"{"leader":{"name":<e>}}"#) == "400 the key is empty")
+    #expect(client.post("/election/proclaim", #"{"leader":{"key":<\#(key)k>}}"#) == tooLarge)
+    #expect(
+      client.post("/election/proclaim", #"{"leader":{"name":<e>}}"#) == "400 the key is empty")
   }
 
   @Test("a transaction with more operations than the log holds is rejected")
@@ -46,6 +47,6 @@ struct SizeLimitTests {
     let list = { (step: String) in Array(repeating: step, count: 40).joined(separator: ",") }
     let inner = #"{"request_txn":{"success":[\#(list(#"{"request_range":{"key":"YQ=="}}"#))]}}"#
     let write = #"{"success":[\#(list(inner))],"failure":[{"request_put":{"key":<a>}}]}"#
-    #expect(client.ask("/kv/txn", write) == "400 etcdserver: too many operations in txn request")
+    #expect(client.post("/kv/txn", write) == "400 etcdserver: too many operations in txn request")
   }
 }

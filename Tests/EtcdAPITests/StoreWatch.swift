@@ -1,17 +1,17 @@
 import ClientProtocol
 import KeyValueStore
 
-/// Follows the store as a node lets its clients follow it.
+/// A subscription served directly from the store, with the semantics of a real node's watch.
 final class StoreWatch: Subscription {
   private let request: ClientRequest
-  private unowned let port: StorePort
+  private unowned let port: SingleNodePort
   private let subscriber: any Subscriber
   private var position: WatchPosition
-  private var hasBegun = false
-  private var isAsked = false
-  private var isOwedProgress = false
+  private var hasStarted = false
+  private var hasDemand = false
+  private var isProgressRequested = false
 
-  init(_ request: ClientRequest, _ port: StorePort, _ subscriber: any Subscriber) {
+  init(_ request: ClientRequest, _ port: SingleNodePort, _ subscriber: any Subscriber) {
     self.request = request
     self.port = port
     self.subscriber = subscriber
@@ -24,53 +24,53 @@ final class StoreWatch: Subscription {
   }
 
   func next() {
-    isAsked = true
-    look()
+    hasDemand = true
+    poll()
   }
 
-  func askProgress() {
-    isOwedProgress = true
-    look()
+  func requestProgress() {
+    isProgressRequested = true
+    poll()
   }
 
-  func cancel() { port.forget(self) }
+  func cancel() { port.remove(self) }
 
-  func look() {
-    guard isAsked else { return }
-    do throws(StoreRefusal) {
+  func poll() {
+    guard hasDemand else { return }
+    do throws(StoreRejection) {
       switch request {
-      case .watch(let query): try follow(query)
+      case .watch(let query): try advance(query)
       case .awaitChange(let query, _):
         let page = try port.store.changes(after: position, WatchQuery(range: query.range))
-        if !page.revisions.isEmpty { tell(.range(try port.store.read(query))) }
+        if !page.revisions.isEmpty { emit(.range(try port.store.read(query))) }
       case _: break
       }
     } catch {
       cancel()
-      subscriber.hear(.end(ClientError(error)))
+      subscriber.receive(.end(ClientError(error)))
     }
   }
 
-  private func follow(_ query: WatchQuery) throws(StoreRefusal) {
-    guard hasBegun else {
+  private func advance(_ query: WatchQuery) throws(StoreRejection) {
+    guard hasStarted else {
       guard position.revision.next >= port.store.oldestChange else {
         throw .compacted(oldest: port.store.oldestChange)
       }
-      hasBegun = true
-      return tell(.watching(from: position.revision))
+      hasStarted = true
+      return emit(.watching(from: position.revision))
     }
     if position.revision < port.store.revision || position.key != nil {
       let page = try port.store.changes(after: position, query)
       position = page.end
-      if !page.revisions.isEmpty { return tell(.changes(page.revisions)) }
+      if !page.revisions.isEmpty { return emit(.changes(page.revisions)) }
     }
-    guard isOwedProgress, position.revision == port.store.revision else { return }
-    isOwedProgress = false
-    tell(.progress(position.revision))
+    guard isProgressRequested, position.revision == port.store.revision else { return }
+    isProgressRequested = false
+    emit(.progress(position.revision))
   }
 
-  private func tell(_ body: ClientReply.Body) {
-    isAsked = false
-    subscriber.hear(.reply(ClientReply(stamp: port.stamp, body: body)))
+  private func emit(_ body: ClientReply.Body) {
+    hasDemand = false
+    subscriber.receive(.reply(ClientReply(stamp: port.header, body: body)))
   }
 }

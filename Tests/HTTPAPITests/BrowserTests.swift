@@ -6,26 +6,26 @@ import Testing
 
 @testable import HTTPAPI
 
-@Suite("What a browser sends for a foreign page", .serialized, .realTime)
+@Suite("Cross-origin and DNS rebinding protection", .serialized, .realTime)
 struct BrowserTests {
-  private static func talk(_ names: [String] = []) throws -> Conversation {
-    let talk = try Conversation(FakeNode(), Limits(), HostNames(names))
-    talk.listener.holdsNames = true
-    talk.node.answer = .put(41)
-    return talk
+  private static func connect(_ names: [String] = []) throws -> EmbeddedHTTPConnection {
+    let http = try EmbeddedHTTPConnection(FakeNode(), Limits(), AllowedHosts(names))
+    http.listener.validatesHost = true
+    http.node.response = .put(41)
+    return http
   }
 
   private static func status(
     _ host: String, _ headers: String..., target: String = "/v1/kv/a", names: [String] = []
   ) throws -> Int {
-    let talk = try talk(names)
+    let http = try connect(names)
     let lines = headers.map { $0 + "\r\n" }.joined()
-    try talk.send("PUT \(target) HTTP/1.1\r\nHost: \(host)\r\n\(lines)\r\n")
-    return try talk.response().status
+    try http.send("PUT \(target) HTTP/1.1\r\nHost: \(host)\r\n\(lines)\r\n")
+    return try http.response().status
   }
 
   @Test(
-    "an address and localhost are names of every node",
+    "IP addresses and localhost are always accepted as Host",
     arguments: [
       "127.0.0.1:7381", "127.0.0.100", "10.0.0.1:80", "[::1]:7381", "[::1]", "localhost:7381",
       "LocalHost", "localhost.:7381", "kv.localhost",
@@ -33,20 +33,20 @@ struct BrowserTests {
   func own(host: String) throws { #expect(try Self.status(host) == 200) }
 
   @Test(
-    "a name that somebody may have pointed here is refused",
+    "an unknown host name is rejected",
     arguments: [
       "evil.example", "evil.example:7381", "127.0.0.1.evil.example", "localhost.evil.example",
       "127.0.0.1@evil.example", "127.0.0.256", "evillocalhost", "", "quoin",
     ])
   func foreign(host: String) throws { #expect(try Self.status(host) == 403) }
 
-  @Test("names of the configuration are this node's own")
+  @Test("configured host names are accepted")
   func configured() throws {
     #expect(try Self.status("KV.example.com:7379", names: ["kv.Example.com"]) == 200)
     #expect(try Self.status("other.example.com", names: ["kv.example.com"]) == 403)
   }
 
-  @Test("a request for a page of another server is refused, one for a page of this node is not")
+  @Test("cross-origin requests are rejected, same-origin requests are accepted")
   func origins() throws {
     let host = "127.0.0.1:7381"
     #expect(try Self.status(host, "Origin: http://127.0.0.1:7381") == 200)
@@ -59,7 +59,7 @@ struct BrowserTests {
     }
   }
 
-  @Test("a target that names a host counts in place of the header")
+  @Test("the host of an absolute target overrides the Host header")
   func absolute() throws {
     let host = "127.0.0.1:7381"
     #expect(try Self.status(host, target: "http://evil.example/v1/kv/a") == 403)
@@ -67,21 +67,21 @@ struct BrowserTests {
   }
 
   @Test("the refusal says what to do")
-  func remedy() throws {
-    let talk = try Self.talk()
-    try talk.send("GET /livez HTTP/1.1\r\nHost: kv.example.com\r\n\r\n")
-    let response = try talk.response()
-    #expect(response.member("error", "message")?.contains("http.names") == true)
-    #expect(talk.isOpen)
+  func rejectionMessage() throws {
+    let http = try Self.connect()
+    try http.send("GET /livez HTTP/1.1\r\nHost: kv.example.com\r\n\r\n")
+    let response = try http.response()
+    #expect(response.field("error", "message")?.contains("http.names") == true)
+    #expect(http.isOpen)
   }
 
-  @Test("listeners on a network ask for a name only where names are configured")
+  @Test("non-loopback listeners check Host only if names are configured")
   func networks() throws {
     let loopback = ["127.0.0.1", "127.0.0.100", "::1", "::ffff:127.0.0.1"]
     for text in loopback + ["10.0.0.1", "0.0.0.0", "fd77::1", "::"] {
       let address = try SocketAddress(ipAddress: text, port: 7379)
-      #expect(HostNames().hold(on: address) == loopback.contains(text), "\(text)")
-      #expect(HostNames(["a"], holdOnNetworks: true).hold(on: address))
+      #expect(AllowedHosts().isEnforced(on: address) == loopback.contains(text), "\(text)")
+      #expect(AllowedHosts(["a"], enforceOnAllListeners: true).isEnforced(on: address))
     }
   }
 
@@ -91,7 +91,7 @@ struct BrowserTests {
     let client = try LoopbackClient(try await server.listen())
     client.send("GET /livez HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n")
     #expect(
-      try Response.all(in: client.receiveAll().bytes, toHead: false).map(\.status) == [403])
+      try ParsedResponse.all(in: client.receiveAll().bytes, toHead: false).map(\.status) == [403])
     try await server.drain()
   }
 }

@@ -12,14 +12,14 @@ struct ClusterRoutesTests {
     vip: VirtualAddressStatus(address: "127.0.0.100:7379", holder: NodeID(1)),
     nodes: [.example(1, role: .leader), .example(2, role: .follower)], canLose: 1)
 
-  private func get(_ path: String, _ node: FakeNode = FakeNode()) throws -> Response {
-    let talk = try Conversation(node)
-    node.answer = .status(status)
-    try talk.request("GET", path)
-    return try talk.response()
+  private func get(_ path: String, _ node: FakeNode = FakeNode()) throws -> ParsedResponse {
+    let http = try EmbeddedHTTPConnection(node)
+    node.response = .status(status)
+    try http.request("GET", path)
+    return try http.response()
   }
 
-  @Test("the cluster's document has the members that scripts rely on")
+  @Test("the cluster status has the fields that scripts rely on")
   func cluster() throws {
     let response = try get("/v1/cluster")
     let expected = #"""
@@ -35,21 +35,21 @@ struct ClusterRoutesTests {
     #expect(response.text.hasPrefix(expected))
   }
 
-  @Test("what is not known is null")
+  @Test("unknown values are null")
   func unknowns() throws {
     let node = FakeNode()
-    let talk = try Conversation(node)
+    let http = try EmbeddedHTTPConnection(node)
     var status = status
     status.leader = nil
     status.vip = nil
-    node.answer = .status(status)
-    try talk.request("GET", "/v1/cluster")
-    let response = try talk.response()
-    #expect(response.member("leader") == "null")
-    #expect(response.member("vip") == "null")
+    node.response = .status(status)
+    try http.request("GET", "/v1/cluster")
+    let response = try http.response()
+    #expect(response.field("leader") == "null")
+    #expect(response.field("vip") == "null")
   }
 
-  @Test("leader and health are parts of it")
+  @Test("the leader and health routes return parts of the cluster status")
   func parts() throws {
     #expect(
       try get("/v1/cluster/leader").text == #"{"leader":1,"client":"127.0.0.1:7381","term":7}"#)
@@ -58,42 +58,42 @@ struct ClusterRoutesTests {
         == #"{"healthy":true,"leader":1,"nodes":2,"reachable":2,"can_lose":1}"#)
   }
 
-  @Test("a monitor learns by the status that the cluster is not healthy")
+  @Test("the health route returns 503 for an unhealthy cluster")
   func health() throws {
     var status = status
     for (leader, canLose, expected) in [
       (NodeID(1), 1, 200), (NodeID(1), 0, 503), (nil, 1, 503),
     ] as [(NodeID?, Int, Int)] {
       (status.leader, status.canLose) = (leader, canLose)
-      let talk = try Conversation()
-      talk.node.answer = .status(status)
-      try talk.request("GET", "/v1/cluster/health")
-      let response = try talk.response()
+      let http = try EmbeddedHTTPConnection()
+      http.node.response = .status(status)
+      try http.request("GET", "/v1/cluster/health")
+      let response = try http.response()
       #expect(response.status == expected)
-      #expect(response.member("healthy") == (expected == 200 ? "true" : "false"))
+      #expect(response.field("healthy") == (expected == 200 ? "true" : "false"))
     }
   }
 
   @Test("the limits are those that are enforced")
   func limits() throws {
     let response = try get("/v1/cluster/limits")
-    #expect(response.member("key_bytes") == "4096")
-    #expect(response.member("value_bytes") == "1572864")
-    #expect(response.member("transaction_operations") == "128")
+    #expect(response.field("key_bytes") == "4096")
+    #expect(response.field("value_bytes") == "1572864")
+    #expect(response.field("transaction_operations") == "128")
   }
 
-  @Test("this node's status is told without asking the cluster")
+  @Test("node status is served without a cluster request")
   func nodeStatus() throws {
     let node = FakeNode()
-    let talk = try Conversation(node)
-    try talk.request("GET", "/v1/status")
-    let response = try talk.response()
-    #expect(response.member("lag") == "3")
-    #expect(response.member("node", "role") == "follower")
-    #expect(response.member("leader", "id") == "1")
+    let http = try EmbeddedHTTPConnection(node)
+    try http.request("GET", "/v1/status")
+    let response = try http.response()
+    #expect(response.field("lag") == "3")
+    #expect(response.field("node", "role") == "follower")
+    #expect(response.field("leader", "id") == "1")
   }
 
-  @Test("how a node stands to the address is told as it is, with null for what is not")
+  @Test("/v1/vip reports the VIP state, with null for absent values")
   func address() throws {
     let node = FakeNode()
     #expect(
@@ -101,28 +101,28 @@ struct ClusterRoutesTests {
         == #"{"mode":"none","endpoints":[],"interface":null,"tier":"none","remark":"","#
         + #""hardware":null,"holds":false,"held_term":null,"lease_left_ms":null,"#
         + #""announced_ms_ago":null,"conflicts":0,"last_conflict":null}"#)
-    node.addressReport.mode = .interface
-    node.addressReport.endpoints = ["10.77.0.100:7379", "[fd77::100]:7379"]
-    node.addressReport.tier = .gate
-    node.addressReport.heldTerm = Term(7)
-    node.addressReport.leaseLeftMilliseconds = 275
-    node.addressReport.conflicts = 2
-    node.addressReport.lastConflict = .init(hardware: "02:00:00:00:00:09", millisecondsAgo: 31)
+    node.vipReport.mode = .interface
+    node.vipReport.endpoints = ["10.77.0.100:7379", "[fd77::100]:7379"]
+    node.vipReport.tier = .gate
+    node.vipReport.heldTerm = Term(7)
+    node.vipReport.leaseLeftMilliseconds = 275
+    node.vipReport.conflicts = 2
+    node.vipReport.lastConflict = .init(hardware: "02:00:00:00:00:09", millisecondsAgo: 31)
     let response = try get("/v1/vip", node)
-    #expect(response.member("holds") == "true" && response.member("held_term") == "7")
-    #expect(response.member("tier") == "gate" && response.member("lease_left_ms") == "275")
-    #expect(response.member("last_conflict", "ms_ago") == "31")
+    #expect(response.field("holds") == "true" && response.field("held_term") == "7")
+    #expect(response.field("tier") == "gate" && response.field("lease_left_ms") == "275")
+    #expect(response.field("last_conflict", "ms_ago") == "31")
     #expect(response.text.contains(#"["10.77.0.100:7379","[fd77::100]:7379"]"#))
   }
 
-  @Test("an operator's wish to announce the address reaches the node")
+  @Test("a VIP announcement request reaches the node")
   func announce() throws {
     let node = FakeNode()
-    let talk = try Conversation(node)
-    try talk.request("POST", "/v1/vip/announce")
-    #expect(try talk.response().status == 200)
-    try talk.request("GET", "/v1/vip/announce")
-    #expect(try talk.response().status == 405)
+    let http = try EmbeddedHTTPConnection(node)
+    try http.request("POST", "/v1/vip/announce")
+    #expect(try http.response().status == 200)
+    try http.request("GET", "/v1/vip/announce")
+    #expect(try http.response().status == 405)
     #expect(node.announcements == 1)
   }
 
@@ -140,15 +140,15 @@ struct ClusterRoutesTests {
     #expect(try get("/livez", node).status == 503)
   }
 
-  @Test("the metrics are the node's and the interface's own")
+  @Test("/metrics includes node and HTTP metrics")
   func metrics() throws {
-    let talk = try Conversation()
-    try talk.request("GET", "/v1/nothing")
-    try talk.request("PUT", "/v1/kv/a", body: [1])
-    talk.node.reply(.put(41))
-    _ = try talk.responses()
-    try talk.request("GET", "/metrics")
-    let response = try talk.response()
+    let http = try EmbeddedHTTPConnection()
+    try http.request("GET", "/v1/nothing")
+    try http.request("PUT", "/v1/kv/a", body: [1])
+    http.node.reply(.put(41))
+    _ = try http.responses()
+    try http.request("GET", "/metrics")
+    let response = try http.response()
     #expect(response.headers["content-type"] == "text/plain; version=0.0.4; charset=utf-8")
     let lines = response.text.split(separator: "\n")
     #expect(lines.contains("quoin_raft_term 7"))
@@ -160,17 +160,17 @@ struct ClusterRoutesTests {
 
   @Test("unknown paths are 404, wrong methods 405 with Allow, OPTIONS tells what is possible")
   func unknownPaths() throws {
-    let talk = try Conversation()
+    let http = try EmbeddedHTTPConnection()
     for path in ["/v1", "/v1/kvx", "/v1/cluster/", "/V1/kv", "//", "/v1/kv?x"] {
-      try talk.request("GET", path)
+      try http.request("GET", path)
     }
-    #expect(try talk.responses().map(\.status) == [404, 404, 404, 404, 404, 400])
-    try talk.request("POST", "/v1/kv/a", body: [1])
-    try talk.request("PUT", "/v1/kv")
-    try talk.request("OPTIONS", "/v1/kv/a")
-    try talk.request("OPTIONS", "*")
-    try talk.request("OPTIONS", "/nowhere")
-    let responses = try talk.responses()
+    #expect(try http.responses().map(\.status) == [404, 404, 404, 404, 404, 400])
+    try http.request("POST", "/v1/kv/a", body: [1])
+    try http.request("PUT", "/v1/kv")
+    try http.request("OPTIONS", "/v1/kv/a")
+    try http.request("OPTIONS", "*")
+    try http.request("OPTIONS", "/nowhere")
+    let responses = try http.responses()
     #expect(responses.map(\.status) == [405, 405, 204, 204, 404])
     #expect(responses[0].headers["allow"] == "PUT, GET, HEAD, DELETE, OPTIONS")
     #expect(responses[1].headers["allow"] == "GET, HEAD, DELETE, OPTIONS")
@@ -179,17 +179,17 @@ struct ClusterRoutesTests {
     #expect(responses[3].headers["allow"]?.contains("POST") == true)
   }
 
-  @Test("a path with slashes too many is told the one that was meant")
+  @Test("the error for a path with extra slashes suggests the correct path")
   func slashes() throws {
     for (path, meant) in [
       ("//v1/cluster", "/v1/cluster"), ("/v1/cluster/", "/v1/cluster"),
       ("/v1/kv/?limit=5", "/v1/kv?"),
     ] {
-      let talk = try Conversation()
-      try talk.request("GET", path)
-      let response = try talk.response()
+      let http = try EmbeddedHTTPConnection()
+      try http.request("GET", path)
+      let response = try http.response()
       #expect(response.status >= 400)
-      #expect(response.member("error", "message")?.contains(meant) == true)
+      #expect(response.field("error", "message")?.contains(meant) == true)
     }
   }
 
@@ -198,9 +198,9 @@ struct ClusterRoutesTests {
     arguments: ["/v1/status", "/v1/vip", "/v1/vip/history"])
   func invalidTimeout(path: String) throws {
     for (timeout, status) in [("60000", 200), ("60001", 400), ("0", 400), ("soon", 400)] {
-      let talk = try Conversation()
-      try talk.request("GET", "\(path)?timeout_ms=\(timeout)")
-      #expect(try talk.response().status == status)
+      let http = try EmbeddedHTTPConnection()
+      try http.request("GET", "\(path)?timeout_ms=\(timeout)")
+      #expect(try http.response().status == status)
     }
   }
 

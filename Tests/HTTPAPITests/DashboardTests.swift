@@ -11,13 +11,13 @@ struct DashboardTests {
   private static let browser =
     "Accept: text/html,application/xhtml+xml,application/xml;q=0.9,image/webp,*/*;q=0.8"
 
-  private func get(_ path: String, _ headers: String = Self.browser) throws -> Response {
-    let talk = try Conversation()
-    try talk.request("GET", path, headers)
-    return try talk.response()
+  private func get(_ path: String, _ headers: String = Self.browser) throws -> ParsedResponse {
+    let http = try EmbeddedHTTPConnection()
+    try http.request("GET", path, headers)
+    return try http.response()
   }
 
-  @Test("browsers get a page at /, everybody else the routes")
+  @Test("/ returns HTML to browsers and the route list to other clients")
   func page() throws {
     let page = try get("/")
     #expect(page.headers["content-type"] == "text/html; charset=utf-8")
@@ -74,42 +74,42 @@ struct ClusterFeedTests {
         revision: Revision(40), vip: nil, nodes: [.example(1, role: .leader)], canLose: 0))
   }
 
-  private func text(_ talk: Conversation) throws -> String {
-    String(decoding: try talk.writes().flatMap { $0 }, as: UTF8.self)
+  private func text(_ http: EmbeddedHTTPConnection) throws -> String {
+    String(decoding: try http.writes().flatMap { $0 }, as: UTF8.self)
   }
 
-  @Test("the status comes at once, then when it has changed, and sometimes to say that all is well")
+  @Test("the status is sent at once, on change, and periodically as a heartbeat")
   func changes() throws {
-    let talk = try Conversation()
-    try talk.request("GET", "/v1/cluster", "Accept: text/event-stream")
-    talk.node.reply(status(term: 7))
-    let first = try text(talk)
+    let http = try EmbeddedHTTPConnection()
+    try http.request("GET", "/v1/cluster", "Accept: text/event-stream")
+    http.node.reply(status(term: 7))
+    let first = try text(http)
     #expect(first.contains("Content-Type: text/event-stream") && first.contains(#""term":7"#))
-    talk.pass(.milliseconds(250))
-    talk.node.reply(status(term: 7))
-    #expect(try text(talk).isEmpty)
-    talk.pass(.milliseconds(250))
-    talk.node.reply(status(term: 8))
-    #expect(try text(talk).contains(#"data: {"cluster":"beef.1","term":8"#))
+    http.advance(.milliseconds(250))
+    http.node.reply(status(term: 7))
+    #expect(try text(http).isEmpty)
+    http.advance(.milliseconds(250))
+    http.node.reply(status(term: 8))
+    #expect(try text(http).contains(#"data: {"cluster":"beef.1","term":8"#))
     for _ in 0..<8 {
-      talk.pass(.milliseconds(250))
-      talk.node.reply(status(term: 8))
+      http.advance(.milliseconds(250))
+      http.node.reply(status(term: 8))
     }
-    #expect(try text(talk).contains(#""term":8"#))
+    #expect(try text(http).contains(#""term":8"#))
   }
 
-  @Test("while nobody can say, the line stays open; the node is left alone once it is closed")
-  func silence() throws {
-    let talk = try Conversation()
-    try talk.request("GET", "/v1/cluster", "Accept: text/event-stream")
-    talk.node.reply(.failed(.starting))
-    #expect(try text(talk).isEmpty && talk.isOpen)
-    talk.pass(.milliseconds(250))
-    #expect(talk.node.asked.count == 1)
-    talk.node.reply(status(term: 7))
-    #expect(try text(talk).contains(#""term":7"#))
-    talk.sendEnd()
-    talk.pass(.seconds(5))
-    #expect(talk.node.asked.isEmpty)
+  @Test("the stream stays open while no status is available; polling stops on close")
+  func statusUnavailable() throws {
+    let http = try EmbeddedHTTPConnection()
+    try http.request("GET", "/v1/cluster", "Accept: text/event-stream")
+    http.node.reply(.failed(.starting))
+    #expect(try text(http).isEmpty && http.isOpen)
+    http.advance(.milliseconds(250))
+    #expect(http.node.pendingCalls.count == 1)
+    http.node.reply(status(term: 7))
+    #expect(try text(http).contains(#""term":7"#))
+    http.closeOutput()
+    http.advance(.seconds(5))
+    #expect(http.node.pendingCalls.isEmpty)
   }
 }

@@ -12,24 +12,24 @@ struct EpochRoutesTests {
     node.epochReport = EpochReport(
       cluster: own, node: NodeID(3), members: [.init(id: NodeID(3), client: "c:1")],
       epochs: [.init(ClusterID(0xbeef, epoch: 3).with(epochID: 9), .superseding)])
-    let talk = try Conversation(node)
-    try talk.request("GET", "/v1/cluster/id")
-    #expect(try talk.response().text == #"{"cluster":"beef.2","epoch_id":5}"#)
-    try talk.request("GET", "/v1/cluster/epochs")
+    let http = try EmbeddedHTTPConnection(node)
+    try http.request("GET", "/v1/cluster/id")
+    #expect(try http.response().text == #"{"cluster":"beef.2","epoch_id":5}"#)
+    try http.request("GET", "/v1/cluster/epochs")
     #expect(
-      try talk.response().text
+      try http.response().text
         == #"{"cluster":"beef.2","epoch_id":5,"node":3,"members":[{"id":3,"client":"c:1"}],"#
         + #""epochs":[{"epoch":3,"epoch_id":9,"state":"superseding"}]}"#)
-    #expect(node.asked.isEmpty)
+    #expect(node.pendingCalls.isEmpty)
   }
 
   @Test("a dismissal reaches the node")
   func dismiss() throws {
-    let talk = try Conversation()
-    try talk.request(
+    let http = try EmbeddedHTTPConnection()
+    try http.request(
       "POST", "/v1/cluster/epochs/dismiss", body: Array(#"{"epoch":2,"epoch_id":9}"#.utf8))
-    #expect(try talk.response().text == #"{"done":true}"#)
-    #expect(talk.node.dismissed == [ClusterID(0xbeef, epoch: 2).with(epochID: 9)])
+    #expect(try http.response().text == #"{"done":true}"#)
+    #expect(http.node.dismissed == [ClusterID(0xbeef, epoch: 2).with(epochID: 9)])
   }
 
   @Test(
@@ -39,9 +39,9 @@ struct EpochRoutesTests {
       #"{"epoch":2,"epoch_id":4194304}"#, #"{"epoch":4398046511106,"epoch_id":0}"#,
     ])
   func invalid(body: String) throws {
-    let talk = try Conversation()
-    try talk.request("POST", "/v1/cluster/epochs/dismiss", body: Array(body.utf8))
-    #expect(try talk.response().status == 400)
-    #expect(talk.node.dismissed.isEmpty)
+    let http = try EmbeddedHTTPConnection()
+    try http.request("POST", "/v1/cluster/epochs/dismiss", body: Array(body.utf8))
+    #expect(try http.response().status == 400)
+    #expect(http.node.dismissed.isEmpty)
   }
 }

@@ -3,55 +3,54 @@ import ClientProtocol
 import HTTPAPI
 import RaftTypes
 
-/// A node that keeps the calls it gets, and answers them when the test says so.
-final class FakeNode: CallPort, RequestPort {
+/// A node that queues calls until the test replies to them.
+final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   let leader: NodeID? = NodeID(1)
-  struct Asked {
+  struct PendingCall {
     let call: ClientCall
     let receiver: any ReplyReceiver
     let tag: UInt64
   }
 
-  /// Somebody who downloads a snapshot, and what he waits for.
-  struct Wished {
-    let wish: SnapshotWish
-    let taker: any SnapshotTaker
+  struct PendingSnapshotRead {
+    let request: SnapshotReadRequest
+    let receiver: any SnapshotChunkReceiver
   }
 
-  /// A subscription, in the hands of the test.
-  final class Followed: Subscription {
+  /// A subscription whose updates are emitted by the test.
+  final class FakeSubscription: Subscription {
     let call: ClientCall
     private let subscriber: any Subscriber
-    /// Replies that the subscriber has room for.
-    private(set) var wanted = 0
+    /// The number of updates that the subscriber has requested but not yet received.
+    private(set) var demand = 0
     private(set) var isCancelled = false
 
     init(_ call: ClientCall, _ subscriber: any Subscriber) {
       (self.call, self.subscriber) = (call, subscriber)
     }
 
-    func next() { wanted += 1 }
+    func next() { demand += 1 }
     func cancel() { isCancelled = true }
 
-    func tell(_ news: News) {
-      precondition(wanted > 0 && !isCancelled, "nobody listens")
-      wanted -= 1
-      subscriber.hear(news)
+    func emit(_ update: WatchUpdate) {
+      precondition(demand > 0 && !isCancelled, "nobody listens")
+      demand -= 1
+      subscriber.receive(update)
     }
   }
 
-  var asked: [Asked] = []
-  private(set) var followed: [Followed] = []
-  var wished: [Wished] = []
-  /// The file of the only snapshot; nil: there is none.
+  var pendingCalls: [PendingCall] = []
+  private(set) var subscriptions: [FakeSubscription] = []
+  var pendingSnapshotReads: [PendingSnapshotRead] = []
+  /// The contents of the only snapshot file, or nil if there is no snapshot.
   var snapshot: [UInt8]?
-  /// When set, every call is answered with it at once.
-  var answer: ClientReply.Body?
+  /// When set, every call gets this response immediately.
+  var response: ClientReply.Body?
   var isAlive = true
   var cluster: ClusterID? = ClusterID(0xbeef, epoch: 1)
-  var checks: [NodeCondition.Check] = []
+  var checks: [NodeHealth.Check] = []
 
-  var addressReport = AddressReport()
+  var vipReport = VIPReport()
   private(set) var announcements = 0
 
   func announceAddress() { announcements += 1 }
@@ -64,61 +63,63 @@ final class FakeNode: CallPort, RequestPort {
     completion(nil)
   }
 
-  var stamp: ReplyStamp {
-    ReplyStamp(node: NodeID(3), term: Term(7), index: LogIndex(41), revision: Revision(40))
+  var header: ReplyHeader {
+    ReplyHeader(node: NodeID(3), term: Term(7), index: LogIndex(41), revision: Revision(40))
   }
 
-  var condition: NodeCondition {
-    NodeCondition(
+  var condition: NodeHealth {
+    NodeHealth(
       isAlive: isAlive, disk: DiskIncarnation(0x1f2e), cluster: cluster,
       status: .example(3, role: .follower),
       leader: LeaderHint(id: NodeID(1), client: "127.0.0.1:7381"), checks: checks)
   }
 
   func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
-    asked.append(Asked(call: call, receiver: receiver, tag: tag))
-    if let answer { reply(answer) }
+    pendingCalls.append(PendingCall(call: call, receiver: receiver, tag: tag))
+    if let response { reply(response) }
   }
 
   func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
-    followed.append(Followed(call, subscriber))
-    return followed[followed.count - 1]
+    subscriptions.append(FakeSubscription(call, subscriber))
+    return subscriptions[subscriptions.count - 1]
   }
 
-  func read(_ wish: SnapshotWish, for taker: any SnapshotTaker) {
-    wished.append(Wished(wish: wish, taker: taker))
+  func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver) {
+    pendingSnapshotReads.append(PendingSnapshotRead(request: request, receiver: receiver))
   }
 
   static let snapshotPosition = LogPosition(term: Term(6), index: LogIndex(30))
 
-  /// Reads for whoever has waited longest, as far as the file and the wish go.
+  /// Completes the oldest pending snapshot read.
   func readSnapshot() {
-    let wished = wished.removeFirst()
-    let position = wished.wish.position ?? Self.snapshotPosition
-    guard let snapshot, position == Self.snapshotPosition else { return wished.taker.take(nil) }
-    let bytes = snapshot.dropFirst(Int(wished.wish.offset)).prefix(wished.wish.count)
-    wished.taker.take(
-      SnapshotPiece(position: position, size: UInt64(snapshot.count), bytes: bytes))
+    let pending = pendingSnapshotReads.removeFirst()
+    let position = pending.request.position ?? Self.snapshotPosition
+    guard let snapshot, position == Self.snapshotPosition else {
+      return pending.receiver.receive(nil)
+    }
+    let bytes = snapshot.dropFirst(Int(pending.request.offset)).prefix(pending.request.count)
+    pending.receiver.receive(
+      SnapshotFileChunk(position: position, size: UInt64(snapshot.count), bytes: bytes))
   }
 
   func writeMetrics(to page: inout MetricsPage) {
     page.gauge("quoin_raft_term", "The current term.", 7)
   }
 
-  /// Answers the call that has waited longest, or the one at `place`.
-  func reply(_ body: ClientReply.Body, to place: Int = 0) {
-    let asked = asked.remove(at: place)
-    asked.receiver.deliver(ClientReply(stamp: stamp, body: body), tag: asked.tag)
+  /// Replies to the pending call at `index`, by default the oldest.
+  func reply(_ body: ClientReply.Body, to index: Int = 0) {
+    let pending = pendingCalls.remove(at: index)
+    pending.receiver.deliver(ClientReply(stamp: header, body: body), tag: pending.tag)
   }
 
-  /// The command that the only waiting call writes.
+  /// The command of the oldest pending call, or nil if that call is not a write.
   var command: Command? {
-    guard case .write(let bytes)? = asked.first?.call.request else { return nil }
+    guard case .write(let bytes)? = pendingCalls.first?.call.request else { return nil }
     return try? Command(decoding: bytes)
   }
 
   var query: RangeQuery? {
-    guard case .read(let query, _)? = asked.first?.call.request else { return nil }
+    guard case .read(let query, _)? = pendingCalls.first?.call.request else { return nil }
     return query
   }
 }

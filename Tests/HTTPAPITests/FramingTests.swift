@@ -10,44 +10,44 @@ import Testing
 
 @Suite("Framing: where requests begin and end (RFC 9112)")
 struct FramingTests {
-  /// What a reader made of some bytes: one line an event, bodies joined.
-  private struct Reading: Equatable {
+  /// A parser's output: one string per request head and one per complete body.
+  private struct ParseResult: Equatable {
     var requests: [String] = []
-    var isRefused = false
+    var isRejected = false
   }
 
-  private func read(_ parts: [[UInt8]], _ limits: HTTPAPI.Limits = Limits()) -> Reading {
+  private func parse(_ parts: [[UInt8]], _ limits: HTTPAPI.Limits = Limits()) -> ParseResult {
     var decoder = RequestDecoder(limits)
-    var reading = Reading()
-    var inbox = ByteBuffer()
+    var result = ParseResult()
+    var buffer = ByteBuffer()
     var body: [UInt8] = []
-    do throws(FramingFault) {
+    do throws(FramingError) {
       for part in parts {
-        inbox.writeBytes(part)
-        while let event = try decoder.next(&inbox) {
+        buffer.writeBytes(part)
+        while let event = try decoder.next(&buffer) {
           switch event {
           case .head(let head):
             let target = String(decoding: head.target, as: UTF8.self)
             let length = head.fields.contentLength.map(String.init) ?? "-"
-            reading.requests.append(
+            result.requests.append(
               "\(head.method.name) \(target) \(length) \(head.fields.isChunked)")
           case .part(let part): body += Array(part.readableBytesView)
           case .end:
-            reading.requests.append("body \(body)")
+            result.requests.append("body \(body)")
             body = []
           }
         }
       }
     } catch {
-      reading.isRefused = true
+      result.isRejected = true
     }
-    return reading
+    return result
   }
 
-  private func read(_ text: String) -> Reading { read([Array(text.utf8)]) }
+  private func parse(_ text: String) -> ParseResult { parse([Array(text.utf8)]) }
 
   @Test(
-    "what may be read in two ways is refused",
+    "ambiguous framing is rejected",
     arguments: [
       "GET / HTTP/1.1\nHost: q\n\n", "GET / HTTP/1.1\r\nHost: q\n\r\n",
       "GET  / HTTP/1.1\r\n\r\n", "GET / HTTP/1.1 \r\n\r\n", " GET / HTTP/1.1\r\n\r\n",
@@ -68,10 +68,12 @@ struct FramingTests {
       "PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 3\r\n\r\n",
       "PUT / HTTP/1.1\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n",
     ])
-  func ambiguous(_ text: String) { #expect(read(text) == Reading(requests: [], isRefused: true)) }
+  func ambiguous(_ text: String) {
+    #expect(parse(text) == ParseResult(requests: [], isRejected: true))
+  }
 
   @Test(
-    "chunks that are not what they say are refused",
+    "malformed chunks are rejected",
     arguments: [
       "\r\n", "-1\r\n", "0x1\r\n", " 1\r\na\r\n", "1 1\r\n", "g\r\n", "1\na\r\n",
       "1;\u{1}\r\na\r\n",
@@ -79,9 +81,9 @@ struct FramingTests {
       "0\r\n x\r\n\r\n", "0\r\nx\r\n\r\n",
     ])
   func chunks(_ text: String) {
-    let reading = read("PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n" + text)
-    #expect(reading.isRefused)
-    #expect(!reading.requests.contains { $0.hasPrefix("body") })
+    let result = parse("PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n" + text)
+    #expect(result.isRejected)
+    #expect(!result.requests.contains { $0.hasPrefix("body") })
   }
 
   @Test("chunks, their extensions and a trailer make one body")
@@ -91,12 +93,12 @@ struct FramingTests {
       + "3;name=\"a value\"\r\nabc\r\n00A \r\n0123456789\r\n0\r\nContent-Length: 5\r\n\r\n"
       + "GET / HTTP/1.1\r\n\r\n"
     #expect(
-      read(text).requests == [
+      parse(text).requests == [
         "PUT /k - true", "body \(Array("abc0123456789".utf8))", "GET / - false", "body []",
       ])
   }
 
-  @Test("a head has its bounds, however it arrives")
+  @Test("header limits apply however the input is split")
   func bounds() {
     var limits = HTTPAPI.Limits()
     limits.headerFieldBytes = 40
@@ -104,91 +106,92 @@ struct FramingTests {
     limits.headerCount = 3
     let line = "GET / HTTP/1.1\r\n"
     let long = "a: " + String(repeating: "x", count: 35) + "\r\n"
-    #expect(read([Array((line + long + "\r\n").utf8)], limits).requests.count == 2)
+    #expect(parse([Array((line + long + "\r\n").utf8)], limits).requests.count == 2)
     for text in [
       line + "b" + long + "\r\n", line + "b" + long.dropLast() + "xx", line + long + long + long,
       line + "a:\r\nb:\r\nc:\r\nd:\r\n\r\n", String(repeating: "\r\n", count: 51),
     ] {
-      #expect(read([Array(text.utf8)], limits) == Reading(requests: [], isRefused: true), "\(text)")
-      #expect(read(text.utf8.map { [$0] }, limits) == Reading(requests: [], isRefused: true))
+      #expect(
+        parse([Array(text.utf8)], limits) == ParseResult(requests: [], isRejected: true), "\(text)")
+      #expect(parse(text.utf8.map { [$0] }, limits) == ParseResult(requests: [], isRejected: true))
     }
   }
 
-  private static let conversation =
+  private static let sampleRequests =
     "PUT /v1/kv/a%20b HTTP/1.1\r\nHost: q\r\nConnection: x, y\r\nContent-Length: 3\r\n\r\nabc"
     + "POST /v1/txn HTTP/1.1\r\nHost: q\r\nTransfer-Encoding: chunked\r\n\r\n"
     + "4\r\n0123\r\n1;a=b\r\nx\r\n0\r\nend: 1\r\n\r\n"
     + "GET /v1/kv?prefix=a HTTP/1.0\r\nConnection: Keep-Alive\r\nX: \u{e9}\r\n\r\n"
 
-  @Test("where the socket's readings begin and end does not matter")
-  func division() {
-    var dice = Dice(seed: 7)
+  @Test("parsing does not depend on socket read boundaries")
+  func splitInput() {
+    var random = SeededRandom(seed: 7)
     for round in 0..<3000 {
-      var bytes = Array(Self.conversation.utf8)
+      var bytes = Array(Self.sampleRequests.utf8)
       for _ in 0..<min(round, 2) {
-        bytes[Int(dice.below(UInt64(bytes.count)))] = UInt8(dice.below(256))
+        bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
       }
-      let whole = read([bytes])
-      #expect(read(bytes.map { [$0] }) == whole)
-      let cut = Int(dice.below(UInt64(bytes.count)))
-      #expect(read([Array(bytes[..<cut]), Array(bytes[cut...])]) == whole)
+      let whole = parse([bytes])
+      #expect(parse(bytes.map { [$0] }) == whole)
+      let cut = Int(random.below(UInt64(bytes.count)))
+      #expect(parse([Array(bytes[..<cut]), Array(bytes[cut...])]) == whole)
     }
   }
 
-  // llhttp, as another reader of the same bytes: a proxy in front of this server.
-  private func peerReads(_ bytes: [UInt8]) throws -> Reading {
+  // llhttp stands in for a proxy that parses the same bytes in front of this server.
+  private func parseWithLLHTTP(_ bytes: [UInt8]) throws -> ParseResult {
     let channel = EmbeddedChannel(
       handler: ByteToMessageHandler(HTTPRequestDecoder(leftOverBytesStrategy: .dropBytes)))
-    var reading = Reading()
-    do { try channel.writeInbound(ByteBuffer(bytes: bytes)) } catch { reading.isRefused = true }
+    var result = ParseResult()
+    do { try channel.writeInbound(ByteBuffer(bytes: bytes)) } catch { result.isRejected = true }
     var body: [UInt8] = []
     while let part = try channel.readInbound(as: HTTPServerRequestPart.self) {
       switch part {
       case .head(let head):
-        let told = head.headers["content-length"].first ?? "-"
-        let length = Int(told.filter(\.isNumber)).map(String.init) ?? "-"
+        let declared = head.headers["content-length"].first ?? "-"
+        let length = Int(declared.filter(\.isNumber)).map(String.init) ?? "-"
         let isChunked = head.headers.contains(name: "transfer-encoding")
-        let method = Method(Array(head.method.rawValue.utf8).span)
-        reading.requests.append(
+        let method = RequestMethod(Array(head.method.rawValue.utf8).span)
+        result.requests.append(
           "\(method.name) \(head.uri) \(length) \(isChunked)")
       case .body(let part): body += Array(part.readableBytesView)
       case .end:
-        reading.requests.append("body \(body)")
+        result.requests.append("body \(body)")
         body = []
       }
     }
     _ = try? channel.finish(acceptAlreadyClosed: true)
-    return reading
+    return result
   }
 
-  @Test("another reader finds the same requests in whatever is not refused", .optimized)
-  func secondReader() throws {
-    var dice = Dice(seed: 11)
-    let marks = Array("\r\n\t :;,/0159afx\u{0}".utf8)
-    var (accepted, refused, equal) = (0, 0, 0)
+  @Test("llhttp finds the same requests in any accepted input", .optimized)
+  func matchesLLHTTP() throws {
+    var random = SeededRandom(seed: 11)
+    let specialBytes = Array("\r\n\t :;,/0159afx\u{0}".utf8)
+    var (accepted, rejected, equal) = (0, 0, 0)
     for _ in 0..<6000 {
-      var bytes = Array(Self.conversation.utf8)
-      for _ in 0...dice.below(3) {
-        let place = Int(dice.below(UInt64(bytes.count)))
-        switch dice.below(3) {
-        case 0: bytes[place] = marks[Int(dice.below(UInt64(marks.count)))]
-        case 1: bytes.insert(marks[Int(dice.below(UInt64(marks.count)))], at: place)
-        default: bytes.remove(at: place)
+      var bytes = Array(Self.sampleRequests.utf8)
+      for _ in 0...random.below(3) {
+        let index = Int(random.below(UInt64(bytes.count)))
+        switch random.below(3) {
+        case 0: bytes[index] = specialBytes[Int(random.below(UInt64(specialBytes.count)))]
+        case 1: bytes.insert(specialBytes[Int(random.below(UInt64(specialBytes.count)))], at: index)
+        default: bytes.remove(at: index)
         }
       }
-      let ours = read([bytes])
-      if ours.isRefused { refused += 1 } else { accepted += 1 }
-      let theirs = try peerReads(bytes)
+      let ours = parse([bytes])
+      if ours.isRejected { rejected += 1 } else { accepted += 1 }
+      let theirs = try parseWithLLHTTP(bytes)
       let common = min(ours.requests.count, theirs.requests.count)
       guard ours.requests[..<common] == theirs.requests[..<common] else {
         Issue.record("\(ours) but \(theirs) of \(String(decoding: bytes, as: UTF8.self))")
         return
       }
-      // It knows fewer methods and forms of targets, and stops there.
+      // llhttp supports fewer methods and target forms, so it may stop earlier.
       if ours.requests.count == theirs.requests.count { equal += 1 }
     }
     #expect(accepted > 500)
-    #expect(refused > 500)
+    #expect(rejected > 500)
     #expect(equal > 500)
   }
 }

@@ -19,19 +19,19 @@ struct ListeningTests {
     return address
   }
 
-  @Test("a conversation over a socket, to its end")
-  func conversation() async throws {
+  @Test("requests are served over a socket until it is closed")
+  func roundTrip() async throws {
     let server = try await LoopbackServer()
     let address = try await server.listen()
     let client = try LoopbackClient(address)
     client.send(Self.put + "GET /livez HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-    let (bytes, ending) = client.receiveAll()
-    #expect(try Response.all(in: bytes, toHead: false).map(\.status) == [200, 200])
-    #expect(ending == .closed)
+    let (bytes, result) = client.receiveAll()
+    #expect(try ParsedResponse.all(in: bytes, toHead: false).map(\.status) == [200, 200])
+    #expect(result == .closed)
     try await server.drain()
   }
 
-  @Test("a connection whose listener closes before it is registered goes without harm")
+  @Test("a connection is cleaned up if its listener closes before it is registered")
   func unregistered() throws {
     let loop = EmbeddedEventLoop()
     let channel = EmbeddedChannel(loop: loop)
@@ -48,15 +48,15 @@ struct ListeningTests {
     let server = try await LoopbackServer()
     let client = try LoopbackClient(try await server.listen())
     client.send(Self.put)
-    client.sendEnd()
-    let (bytes, ending) = client.receiveAll()
-    #expect(try Response.all(in: bytes, toHead: false).map(\.status) == [200])
-    #expect(ending == .closed)
+    client.closeOutput()
+    let (bytes, result) = client.receiveAll()
+    #expect(try ParsedResponse.all(in: bytes, toHead: false).map(\.status) == [200])
+    #expect(result == .closed)
     try await server.drain()
   }
 
   @Test("a refusal reaches a client that goes on sending its body")
-  func refusalDuringBody() async throws {
+  func rejectionDuringBody() async throws {
     let server = try await LoopbackServer()
     let client = try LoopbackClient(try await server.listen())
     client.send("PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 99999999\r\n\r\n")
@@ -64,20 +64,20 @@ struct ListeningTests {
       Issue.record("no refusal came")
       return
     }
-    #expect(try Response.all(in: bytes, toHead: false).map(\.status) == [413])
-    // Were the socket closed outright, the kernel would answer the first of these with a reset.
+    #expect(try ParsedResponse.all(in: bytes, toHead: false).map(\.status) == [413])
+    // If the server had fully closed the socket, the first of these writes would trigger a reset.
     for _ in 0..<20 {
       let isSent = client.send(String(repeating: "x", count: 32 << 10))
       #expect(isSent)
     }
-    client.sendEnd()
-    let ending = client.receive()
-    #expect(ending == .closed)
+    client.closeOutput()
+    let result = client.receive()
+    #expect(result == .closed)
     try await server.drain()
   }
 
-  @Test("a refusal for lack of room reaches a client that is still sending")
-  func refusalWithoutRoom() async throws {
+  @Test("a connection-limit rejection reaches a client that is still sending")
+  func rejectionAtConnectionLimit() async throws {
     var limits = Limits()
     limits.connections = 0
     let server = try await LoopbackServer(limits)
@@ -89,15 +89,15 @@ struct ListeningTests {
         let isSent = client.send(String(repeating: "x", count: 32 << 10))
         #expect(isSent)
       }
-      client.sendEnd()
-      let (bytes, ending) = client.receiveAll()
-      #expect(try Response.all(in: bytes, toHead: false).map(\.status) == [503])
-      #expect(ending == .closed)
+      client.closeOutput()
+      let (bytes, result) = client.receiveAll()
+      #expect(try ParsedResponse.all(in: bytes, toHead: false).map(\.status) == [503])
+      #expect(result == .closed)
     }
     try await server.drain()
   }
 
-  @Test("pitfall 65: giving the address up resets its connections and leaves the others alone")
+  @Test("pitfall 65: releasing the VIP resets its connections and no others")
   func virtualAddress() async throws {
     let server = try await LoopbackServer()
     let fixed = try LoopbackClient(try await server.listen())
@@ -140,15 +140,15 @@ struct ListeningTests {
     try await first.drain()
   }
 
-  @Test("pitfall 65: bound in advance it serves while it is held, and resets whoever comes else")
-  func inAdvance() async throws {
+  @Test("pitfall 65: a standby listener resets connections unless the VIP is held")
+  func standbyListener() async throws {
     let server = try await LoopbackServer()
     let address = try await freeAddress()
-    let watcher = FakeWatcher()
+    let watcher = RecordingConnectionWatcher()
     try await server.standBy(on: address, watcher: watcher)
     for _ in 0..<2 {
       let early = try LoopbackClient(address)
-      // A reset that is faster than the request is told by the sending already.
+      // If the reset arrives first, the send already fails.
       let isSent = early.send(Self.put)
       #expect(early.receive() == .reset || !isSent)
       try await server.admitToVirtualAddress()
@@ -190,7 +190,7 @@ struct ListeningTests {
 
   @Test("draining closes idle connections and resets what does not end in time")
   func draining() async throws {
-    let server = try await LoopbackServer(answer: nil)
+    let server = try await LoopbackServer(response: nil)
     let address = try await server.listen()
     let idle = try LoopbackClient(address)
     idle.send("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
@@ -205,21 +205,21 @@ struct ListeningTests {
     #expect(throws: IOError.self) { _ = try LoopbackClient(address) }
   }
 
-  @Test("a reader that takes nothing is cut off")
+  @Test("a client that does not read is disconnected")
   func slowReader() async throws {
     var limits = Limits()
     limits.tickMilliseconds = 10
     limits.stalledTicks = 10
     let value = [UInt8](repeating: 1, count: 1 << 20)[...]
-    let server = try await LoopbackServer(limits, answer: .found([.example("a", value)]))
+    let server = try await LoopbackServer(limits, response: .found([.example("a", value)]))
     let client = try LoopbackClient(try await server.listen(), receiveBuffer: 4096)
     let get = "GET /v1/kv/a?raw HTTP/1.1\r\nHost: localhost\r\n\r\n"
-    // More than the kernel holds for both sides: the server must keep the rest, or cut us off.
+    // The responses exceed both socket buffers, so the server must buffer the rest or disconnect.
     client.send(String(repeating: get, count: 40))
     while try await server.connectionCount > 0 { await Task.yield() }
-    let (bytes, ending) = client.receiveAll()
+    let (bytes, result) = client.receiveAll()
     #expect(bytes.count < 40 << 20)
-    #expect(ending == .reset)
+    #expect(result == .reset)
     try await server.drain()
   }
 }

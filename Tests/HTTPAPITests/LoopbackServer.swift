@@ -7,19 +7,18 @@ import Synchronization
 
 @testable import HTTPAPI
 
-/// A server on a real socket of the loopback interface, with a node that answers every request at
-/// once.
+/// A server on a real loopback socket. By default its fake node replies immediately.
 final class LoopbackServer: Sendable {
   private let loop: any EventLoop
   private let server: NIOLoopBound<HTTPServer>
   private let node: NIOLoopBound<FakeNode>
 
-  init(_ limits: Limits = Limits(), answer: ClientReply.Body? = .put(41)) async throws {
+  init(_ limits: Limits = Limits(), response: ClientReply.Body? = .put(41)) async throws {
     loop = MultiThreadedEventLoopGroup.singleton.next()
     let loop = loop
     (server, node) = try await loop.submit {
       let node = FakeNode()
-      node.answer = answer
+      node.response = response
       let server = HTTPServer(on: loop, port: node, limits: limits)
       server.start()
       return (NIOLoopBound(server, eventLoop: loop), NIOLoopBound(node, eventLoop: loop))
@@ -42,7 +41,7 @@ final class LoopbackServer: Sendable {
     try await loop.submit { server.value.closeVirtualAddress() }.get()
   }
 
-  /// Both in one turn of the event loop.
+  /// Opens and closes the VIP listener within one event-loop iteration.
   func openAndCloseVirtualAddress(_ address: SocketAddress) async throws {
     let server = server
     try await loop.flatSubmit {
@@ -53,10 +52,10 @@ final class LoopbackServer: Sendable {
   }
 
   /// Listens in advance on an address that this host need not have.
-  func standBy(on address: SocketAddress, watcher: FakeWatcher? = nil) async throws {
+  func standBy(on address: SocketAddress, watcher: RecordingConnectionWatcher? = nil) async throws {
     let server = server
     try await loop.flatSubmit {
-      server.value.virtualConnectionWatcher = watcher
+      server.value.vipConnectionObserver = watcher
       return server.value.standBy(on: [address])
     }.get()
   }
@@ -76,21 +75,23 @@ final class LoopbackServer: Sendable {
     try await loop.flatSubmit { server.value.drain(within: .milliseconds(50)) }.get()
   }
 
-  /// Answers so many calls, once all have come, in one turn: the last one first.
+  /// Waits for `count` calls, then replies in reverse order within one event-loop iteration.
   func replyBackwards(to count: Int, _ body: ClientReply.Body) async throws {
     let node = node
-    while try await loop.submit({ node.value.asked.count < count }).get() { await Task.yield() }
+    while try await loop.submit({ node.value.pendingCalls.count < count }).get() {
+      await Task.yield()
+    }
     try await loop.submit {
-      for place in (0..<count).reversed() { node.value.reply(body, to: place) }
+      for index in (0..<count).reversed() { node.value.reply(body, to: index) }
     }.get()
   }
 
-  /// Snapshots being downloaded, and bytes that are held for requests and answers.
+  /// The number of active snapshot downloads, and the bytes buffered for requests and responses.
   var load: (downloads: Int, heldBytes: Int) {
     get async throws {
       let server = server
       return try await loop.submit {
-        (server.value.gauges.downloads, server.value.gauges.heldBytes)
+        (server.value.metrics.downloads, server.value.metrics.bufferedBytes)
       }.get()
     }
   }
@@ -103,8 +104,8 @@ final class LoopbackServer: Sendable {
   }
 }
 
-/// Counts what a server says of connections through the cluster's address.
-final class FakeWatcher: VirtualConnectionWatcher, Sendable {
+/// Records the remote ports of connections opened and closed on the VIP.
+final class RecordingConnectionWatcher: VIPConnectionObserver, Sendable {
   private let ports = Mutex<(opened: [Int?], closed: [Int?])>(([], []))
 
   var opened: [Int?] { ports.withLock { $0.opened } }
@@ -123,8 +124,7 @@ final class FakeWatcher: VirtualConnectionWatcher, Sendable {
 struct LoopbackClient: ~Copyable {
   private let descriptor: Int32
 
-  /// What the other side's end looks like from here.
-  enum Ending: Equatable {
+  enum ReceiveResult: Equatable {
     case closed
     case reset
     case timedOut
@@ -133,10 +133,10 @@ struct LoopbackClient: ~Copyable {
 
   init(_ address: SocketAddress, receiveBuffer: Int32? = nil) throws {
     descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-    var patience = timeval(tv_sec: 5, tv_usec: 0)
+    var timeout = timeval(tv_sec: 5, tv_usec: 0)
     let length = socklen_t(MemoryLayout<timeval>.size)
-    setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, length)
-    setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, length)
+    setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &timeout, length)
+    setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeout, length)
     if var size = receiveBuffer {
       setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &size, socklen_t(MemoryLayout<Int32>.size))
     }
@@ -147,16 +147,16 @@ struct LoopbackClient: ~Copyable {
 
   deinit { close(descriptor) }
 
-  /// False when the other side does not take it all.
+  /// Returns false if not all bytes could be sent.
   @discardableResult
   func send(_ text: String) -> Bool {
     let bytes = Array(text.utf8)
     return Glibc.send(descriptor, bytes, bytes.count, Int32(MSG_NOSIGNAL)) == bytes.count
   }
 
-  func sendEnd() { shutdown(descriptor, Int32(SHUT_WR)) }
+  func closeOutput() { shutdown(descriptor, Int32(SHUT_WR)) }
 
-  func receive() -> Ending {
+  func receive() -> ReceiveResult {
     var bytes = [UInt8](repeating: 0, count: 64 << 10)
     let count = recv(descriptor, &bytes, bytes.count, 0)
     if count > 0 { return .data(Array(bytes.prefix(count))) }
@@ -164,8 +164,8 @@ struct LoopbackClient: ~Copyable {
     return errno == ECONNRESET ? .reset : .timedOut
   }
 
-  /// Everything up to the end, and how it ended.
-  func receiveAll() -> (bytes: [UInt8], ending: Ending) {
+  /// Reads until close, reset or timeout, and returns the bytes and which of these occurred.
+  func receiveAll() -> (bytes: [UInt8], ending: ReceiveResult) {
     var bytes: [UInt8] = []
     while true {
       switch receive() {

@@ -7,25 +7,26 @@ import Testing
 
 @Suite("/v1/cluster/members")
 struct MemberRoutesTests {
-  private static func member(_ id: UInt64, _ prospect: Prospect = .none) -> Member {
+  private static func member(_ id: UInt64, _ plannedRole: PlannedRole = .none) -> Member {
     Member(
       id: NodeID(id), incarnation: DiskIncarnation(0x1f0 + id), peerAddress: "10.0.0.\(id):7380",
-      clientAddress: "10.0.0.\(id):7379", prospect: prospect)
+      clientAddress: "10.0.0.\(id):7379", prospect: plannedRole)
   }
 
-  /// What the node is asked for by a request, or the refusal.
-  private func ask(
+  /// Returns the membership change that the request submits to the node, or else the error
+  /// response.
+  private func send(
     _ method: String, _ path: String, _ body: String = ""
-  ) throws -> (change: MembershipChange?, Response?) {
-    let talk = try Conversation()
-    try talk.request(method, path, body: Array(body.utf8))
-    guard case .changeMembership(let change)? = talk.node.asked.first?.call.request else {
-      return (nil, try talk.response())
+  ) throws -> (change: MembershipChange?, ParsedResponse?) {
+    let http = try EmbeddedHTTPConnection()
+    try http.request(method, path, body: Array(body.utf8))
+    guard case .changeMembership(let change)? = http.node.pendingCalls.first?.call.request else {
+      return (nil, try http.response())
     }
     return (change, nil)
   }
 
-  @Test("the document shows every member's standing, disk and lag")
+  @Test("the response shows every member's status, disk and lag")
   func document() throws {
     let members = [
       Self.member(1), Self.member(2, .leaving), Self.member(3),
@@ -38,10 +39,10 @@ struct MemberRoutesTests {
       membership: membership, index: LogIndex(90), isCommitted: true, leader: NodeID(1),
       last: LogIndex(100),
       matches: SortedMap([(NodeID(1), LogIndex(100)), (NodeID(4), LogIndex(60))]))
-    let talk = try Conversation()
-    try talk.request("GET", "/v1/cluster/members")
-    #expect(talk.node.asked.first?.call.request == .membership)
-    talk.node.reply(.membership(view))
+    let http = try EmbeddedHTTPConnection()
+    try http.request("GET", "/v1/cluster/members")
+    #expect(http.node.pendingCalls.first?.call.request == .membership)
+    http.node.reply(.membership(view))
     let expected = #"""
       {"members":[{"id":1,"standing":"voter","peer":"10.0.0.1:7380","client":"10.0.0.1:7379",\#
       "disk":"d1f1","match_index":100,"lag":0},\#
@@ -51,37 +52,37 @@ struct MemberRoutesTests {
       "peer":"10.0.0.4:7380","client":"10.0.0.4:7379","disk":"d1f4","match_index":60,"lag":40,\#
       "replaces":2}],"joint":true,"committed":true,"index":90,"last_index":100,"leader":1}
       """#
-    #expect(try talk.response().text == expected)
+    #expect(try http.response().text == expected)
   }
 
-  @Test("each route asks for its change")
+  @Test("each route submits the matching membership change")
   func changes() throws {
     let body =
       #"{"id":4,"peer":"10.0.0.4:7380","client":"10.0.0.4:7379","disk":"d1f4""#
     let four = Self.member(4)
     let path = "/v1/cluster/members"
-    #expect(try ask("POST", path, body + "}").change == .add(four))
-    #expect(try ask("POST", path, body + #","learner":true}"#).change == .addLearner(four))
+    #expect(try send("POST", path, body + "}").change == .add(four))
+    #expect(try send("POST", path, body + #","learner":true}"#).change == .addLearner(four))
     #expect(
-      try ask("POST", path, body + #","replace":2}"#).change == .replace(NodeID(2), with: four))
-    #expect(try ask("POST", path + "/7/promote").change == .promote(NodeID(7)))
-    #expect(try ask("POST", path + "/7/demote").change == .demote(NodeID(7)))
-    let places = #"{"peer":"10.1.0.7:7380","client":"[fd77::7]:7379"}"#
+      try send("POST", path, body + #","replace":2}"#).change == .replace(NodeID(2), with: four))
+    #expect(try send("POST", path + "/7/promote").change == .promote(NodeID(7)))
+    #expect(try send("POST", path + "/7/demote").change == .demote(NodeID(7)))
+    let endpoints = #"{"peer":"10.1.0.7:7380","client":"[fd77::7]:7379"}"#
     #expect(
-      try ask("POST", path + "/7/address", places).change
+      try send("POST", path + "/7/address", endpoints).change
         == .move([
-          MemberPlace(
+          MemberEndpoints(
             id: NodeID(7), peerAddress: "10.1.0.7:7380", clientAddress: "[fd77::7]:7379")
         ]))
     for wrong in [
       #"{"peer":"10.1.0.7:7380"}"#, #"{"peer":"0.0.0.0:1","client":"a:1"}"#, body + "}",
     ] {
-      #expect(try ask("POST", path + "/7/address", wrong).1?.status == 400, "\(wrong)")
+      #expect(try send("POST", path + "/7/address", wrong).1?.status == 400, "\(wrong)")
     }
-    #expect(try ask("DELETE", path + "/7").change == .remove(NodeID(7)))
+    #expect(try send("DELETE", path + "/7").change == .remove(NodeID(7)))
   }
 
-  static let bad: [(body: String, word: String)] = [
+  static let invalidBodies: [(body: String, word: String)] = [
     ("", "invalid member"), ("[]", "invalid member"), (#"{"ID":4}"#, "invalid member"),
     (#"{"id":0}"#, "id must be"), (#"{"id":4}"#, "disk must be"),
     (#"{"id":4,"disk":"1f4"}"#, "disk must be"), (#"{"id":4,"disk":"d"}"#, "disk must be"),
@@ -99,45 +100,45 @@ struct MemberRoutesTests {
     (#"{"id":4,"disk":"d1f4","peer":"h:1","client":"h:2","replace":4}"#, "cannot replace itself"),
   ]
 
-  @Test("a body that names no member is refused, and says what is wrong", arguments: bad)
-  func refused(body: String, word: String) throws {
-    let (change, response) = try ask("POST", "/v1/cluster/members", body)
+  @Test("an invalid member is rejected with the reason", arguments: invalidBodies)
+  func rejected(body: String, message: String) throws {
+    let (change, response) = try send("POST", "/v1/cluster/members", body)
     #expect(change == nil)
     #expect(response?.status == 400)
-    #expect(response?.text.contains(word) == true, "\(response?.text ?? "")")
+    #expect(response?.text.contains(message) == true, "\(response?.text ?? "")")
     #expect(response?.text.contains("not_applied") == true)
   }
 
   @Test("a body longer than the limit is refused before it is read")
   func tooLong() throws {
-    let talk = try Conversation()
-    try talk.send(
+    let http = try EmbeddedHTTPConnection()
+    try http.send(
       "POST /v1/cluster/members HTTP/1.1\r\nHost: q\r\nContent-Length: 99999999\r\n\r\n")
-    #expect(try talk.response().status == 413)
+    #expect(try http.response().status == 413)
   }
 
-  @Test("a member's path holds one id, and nothing but")
+  @Test("a member path contains exactly one ID")
   func paths() throws {
     let path = "/v1/cluster/members"
-    #expect(try ask("DELETE", path + "/x").1?.status == 400)
-    #expect(try ask("DELETE", path + "/0").1?.status == 400)
+    #expect(try send("DELETE", path + "/x").1?.status == 400)
+    #expect(try send("DELETE", path + "/0").1?.status == 400)
     for wrong in ["/", "/1/", "//promote", "/1/2/promote", "/1/grow"] {
-      #expect(try ask("POST", path + wrong).1?.status == 404, "\(wrong)")
+      #expect(try send("POST", path + wrong).1?.status == 404, "\(wrong)")
     }
-    let wrongMethod = try ask("PUT", path + "/1").1
+    let wrongMethod = try send("PUT", path + "/1").1
     #expect(wrongMethod?.status == 405)
     #expect(wrongMethod?.headers["allow"] == "DELETE, OPTIONS")
   }
 
-  @Test("a node on an empty disk says so, and what its disk is called")
+  @Test("an uninitialized node reports that it is empty, and its disk ID")
   func empty() throws {
     let node = FakeNode()
     node.cluster = nil
-    let talk = try Conversation(node)
-    try talk.request("GET", "/v1/status")
-    let response = try talk.response()
-    #expect(response.member("disk") == "d1f2e")
-    #expect(response.member("cluster") == "null")
-    #expect(response.member("empty") == "true")
+    let http = try EmbeddedHTTPConnection(node)
+    try http.request("GET", "/v1/status")
+    let response = try http.response()
+    #expect(response.field("disk") == "d1f2e")
+    #expect(response.field("cluster") == "null")
+    #expect(response.field("empty") == "true")
   }
 }

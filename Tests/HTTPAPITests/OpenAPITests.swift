@@ -25,7 +25,7 @@ struct OpenAPITests {
     "a route or parameter without a schema is reported by name",
     arguments: [("/v1/new", "GET /v1/new"), ("/metrics", "colour")])
   func omission(path: String, missing: String) throws {
-    let route = Route(.get, path, "", [Parameter("colour", "")]) { _, _, _ in }
+    let route = Route(.get, path, "", [QueryParameter("colour", "")]) { _, _, _ in }
     let error = #expect(throws: OpenAPIError.self) { try OpenAPIDocument().generate(for: [route]) }
     #expect(error?.description.contains(missing) == true)
   }
@@ -41,10 +41,10 @@ struct OpenAPITests {
   }
 
   @Test("GET /openapi.json returns it")
-  func served() throws {
-    let talk = try Conversation()
-    try talk.request("GET", "/openapi.json")
-    let response = try talk.response()
+  func backend() throws {
+    let http = try EmbeddedHTTPConnection()
+    try http.request("GET", "/openapi.json")
+    let response = try http.response()
     #expect(response.status == 200 && response.headers["content-type"] == "application/json")
     let isSame = try response.text.utf8.elementsEqual(OpenAPIDocument.served.get())
     #expect(isSame)

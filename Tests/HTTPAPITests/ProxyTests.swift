@@ -7,15 +7,15 @@ import Testing
 
 @Suite("Caches, proxies and libraries between client and node")
 struct ProxyTests {
-  private static func get(_ headers: String..., missing: Bool = false) throws -> Response {
-    let talk = try Conversation()
-    talk.node.answer = .found(missing ? [] : [.example("a")])
+  private static func get(_ headers: String..., missing: Bool = false) throws -> ParsedResponse {
+    let http = try EmbeddedHTTPConnection()
+    http.node.response = .found(missing ? [] : [.example("a")])
     let lines = headers.map { $0 + "\r\n" }.joined()
-    try talk.send("GET /v1/kv/a HTTP/1.1\r\nHost: q\r\n\(lines)\r\n")
-    return try talk.response()
+    try http.send("GET /v1/kv/a HTTP/1.1\r\nHost: q\r\n\(lines)\r\n")
+    return try http.response()
   }
 
-  @Test("no copy is used before the node was asked whether it is fresh")
+  @Test("caches must revalidate every response")
   func caching() throws {
     for missing in [false, true] {
       let response = try Self.get(missing: missing)
@@ -25,7 +25,7 @@ struct ProxyTests {
   }
 
   @Test(
-    "a copy that is still fresh is not sent again",
+    "a matching If-None-Match gets 304",
     arguments: [
       #"If-None-Match: "9""#, "If-None-Match: 9", #"If-None-Match: W/"9""#,
       #"If-None-Match: "9-gzip""#, #"If-None-Match: "7", W/"9""#, "If-None-Match: *",
@@ -38,7 +38,7 @@ struct ProxyTests {
     #expect(response.headers["cache-control"] == "no-cache")
   }
 
-  @Test("a copy that is old, or of something else, is sent again")
+  @Test("a non-matching If-None-Match gets the full response")
   func modified() throws {
     for header in [#"If-None-Match: "8""#, #"If-None-Match: "x", "y""#, "If-None-Match: tea"] {
       #expect(try Self.get(header).status == 200)
@@ -51,11 +51,11 @@ struct ProxyTests {
     #expect(try Self.get("If-Match: 9").status == 200)
     #expect(try Self.get("If-Match: *").status == 200)
     let response = try Self.get("If-Match: 8")
-    #expect(response.status == 412 && response.member("current", "mod_revision") == "9")
+    #expect(response.status == 412 && response.field("current", "mod_revision") == "9")
   }
 
-  @Test("a condition that a route cannot heed is refused; a wish for a fresher copy is not one")
-  func unheeded() throws {
+  @Test("unsupported conditions are rejected, except If-None-Match on a GET")
+  func unsupportedHeader() throws {
     for (method, target, header, status) in [
       ("GET", "/livez", #"If-None-Match: "9""#, 200), ("GET", "/livez", "If-Match: 9", 400),
       ("POST", "/v1/txn", "If-Match: 9", 400), ("DELETE", "/v1/kv?prefix=a", "If-Match: 9", 400),
@@ -63,25 +63,25 @@ struct ProxyTests {
       ("PUT", "/v1/kv/a", "If-None-Match: tea", 400),
       ("PUT", "/v1/kv/a", "If-None-Match: 1\r\nIf-Match: 2", 400),
     ] {
-      let talk = try Conversation()
-      try talk.request(method, target, header)
-      #expect(try talk.response().status == status, "\(method) \(target) \(header)")
-      #expect(talk.node.asked.isEmpty)
+      let http = try EmbeddedHTTPConnection()
+      try http.request(method, target, header)
+      #expect(try http.response().status == status, "\(method) \(target) \(header)")
+      #expect(http.node.pendingCalls.isEmpty)
     }
   }
 
-  @Test("as many revisions as a transaction has comparisons may be excluded")
+  @Test("If-None-Match is limited to as many ETags as a transaction has comparisons")
   func manyTags() throws {
-    for (count, isTaken) in [(128, true), (129, false)] {
-      let talk = try Conversation()
+    for (count, isAccepted) in [(128, true), (129, false)] {
+      let http = try EmbeddedHTTPConnection()
       let tags = (1...count).map(String.init).joined(separator: ",")
-      try talk.request("PUT", "/v1/kv/a", "If-None-Match: \(tags)", body: [1])
-      #expect(talk.node.asked.isEmpty != isTaken)
+      try http.request("PUT", "/v1/kv/a", "If-None-Match: \(tags)", body: [1])
+      #expect(http.node.pendingCalls.isEmpty != isAccepted)
     }
   }
 
   @Test(
-    "JSON is sent unless the bytes are preferred by name",
+    "JSON is sent unless Accept explicitly prefers application/octet-stream",
     arguments: [
       ("application/octet-stream", true), ("APPLICATION/octet-stream;q=0.5", true),
       ("application/octet-stream, */*;q=0.8", true), ("*/*", false), ("*/*;q=0.8", false),
@@ -98,7 +98,7 @@ struct ProxyTests {
   }
 
   @Test(
-    "what a body is called does not matter, unless it is not the body itself",
+    "any Content-Type is accepted, but compressed and multipart bodies get 415",
     arguments: [
       ("Content-Type: application/x-www-form-urlencoded", 200),
       ("Content-Type: application/json; charset=ISO-8859-1", 200), ("Content-Type:", 200),
@@ -107,35 +107,35 @@ struct ProxyTests {
       ("Range: bytes=0-1", 200), ("If-Modified-Since: Sun, 06 Nov 1994 08:49:37 GMT", 200),
     ])
   func bodies(_ header: String, _ status: Int) throws {
-    let talk = try Conversation()
-    talk.node.answer = .put(41)
-    try talk.request("PUT", "/v1/kv/a", header, body: [1])
-    #expect(try talk.response().status == status)
-    #expect(talk.isOpen)
+    let http = try EmbeddedHTTPConnection()
+    http.node.response = .put(41)
+    try http.request("PUT", "/v1/kv/a", header, body: [1])
+    #expect(try http.response().status == status)
+    #expect(http.isOpen)
   }
 
-  @Test("of two demands for a state the newer one counts")
+  @Test("the larger of two X-Min-Index headers applies")
   func minIndex() throws {
-    let talk = try Conversation()
-    try talk.request("GET", "/v1/kv/a", "X-Min-Index: 77", "X-Min-Index: 5")
-    #expect(talk.node.asked[0].call.minIndex?.number == 77)
+    let http = try EmbeddedHTTPConnection()
+    try http.request("GET", "/v1/kv/a", "X-Min-Index: 77", "X-Min-Index: 5")
+    #expect(http.node.pendingCalls[0].call.minIndex?.number == 77)
   }
 
   @Test("an absolute target without a path is the root")
   func absolute() throws {
     for target in ["http://q", "HTTPS://q/", "http://q:7379"] {
-      let talk = try Conversation()
-      try talk.request("GET", target)
-      #expect(try talk.response().member("service") == "quoin")
+      let http = try EmbeddedHTTPConnection()
+      try http.request("GET", target)
+      #expect(try http.response().field("service") == "quoin")
     }
   }
 
-  @Test("a key that a client would tidy up arrives by its encoded slashes")
+  @Test("encoded slashes protect a key from path normalization")
   func encodedKeys() throws {
     for (path, key) in [("/v1/kv/a%2F..%2Fb", "a/../b"), ("/v1/kv/a%2F%2Fb", "a//b")] {
-      let talk = try Conversation()
-      try talk.request("GET", path)
-      #expect(talk.node.query?.range == .key(Bytes(key.utf8)))
+      let http = try EmbeddedHTTPConnection()
+      try http.request("GET", path)
+      #expect(http.node.query?.range == .key(Bytes(key.utf8)))
     }
   }
 }

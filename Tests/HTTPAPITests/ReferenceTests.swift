@@ -12,27 +12,27 @@ struct ReferenceTests {
     return (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
   }()
 
-  /// The lines of the table whose head begins with `title`.
+  /// The rows of the Markdown table whose first column is headed `title`.
   private static func rows(of title: String) -> [String] {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
     guard let head = lines.firstIndex(where: { $0.hasPrefix("| \(title) |") }) else { return [] }
     return Array(lines[(head + 2)...].prefix { $0.hasPrefix("|") })
   }
 
-  @Test("has a row for every route, in the route's own words, and no other")
+  @Test("lists exactly the routes, with their summaries")
   func routes() {
-    let wanted = Routes.table.map { "| `\($0.method.name) \($0.path)` | \($0.summary) |" }
-    #expect(Self.rows(of: "request") == wanted)
+    let expected = Routes.table.map { "| `\($0.method.name) \($0.path)` | \($0.summary) |" }
+    #expect(Self.rows(of: "request") == expected)
   }
 
-  @Test("has a row for every parameter, in its own words, and no other")
+  @Test("lists exactly the parameters, with their summaries")
   func parameters() {
-    var wanted: [String] = []
+    var expected: [String] = []
     for parameter in Routes.table.flatMap(\.parameters) {
       let row = "| `\(parameter.name)` | \(parameter.summary) |"
-      if !wanted.contains(row) { wanted.append(row) }
+      if !expected.contains(row) { expected.append(row) }
     }
-    #expect(Self.rows(of: "parameter") == wanted)
+    #expect(Self.rows(of: "parameter") == expected)
   }
 
   @Test("has every error and its status", arguments: ClientError.Code.allCases)

@@ -3,17 +3,17 @@ import Testing
 
 @testable import HTTPAPI
 
-@Suite("/v1 passes on nothing that could not be read back")
+@Suite("/v1 rejects fields that are too large to decode from the log")
 struct SizeLimitTests {
   private static func text(_ count: Int, of letter: Character = "k") -> String {
     String(repeating: letter, count: count)
   }
 
-  /// Nil: the request reached the node.
+  /// Returns the status of the rejection, or nil if the request reached the node.
   private func rejection(_ path: String, _ body: String) throws -> Int? {
-    let talk = try Conversation()
-    try talk.request("POST", path, body: Array(body.utf8))
-    return talk.node.asked.isEmpty ? try talk.response().status : nil
+    let http = try EmbeddedHTTPConnection()
+    try http.request("POST", path, body: Array(body.utf8))
+    return http.node.pendingCalls.isEmpty ? try http.response().status : nil
   }
 
   @Test("a permission's bounds are limited as keys are, but a longer one can be removed")
@@ -54,8 +54,8 @@ struct SizeLimitTests {
 
   @Test("a request that settles its own idempotency key is passed on without that key")
   func ownKey() throws {
-    let talk = try Conversation()
-    try talk.request("POST", "/v1/operations/x", "Idempotency-Key: x")
-    #expect(talk.node.command == Command(.settle([0x78], sentAgo: 0)))
+    let http = try EmbeddedHTTPConnection()
+    try http.request("POST", "/v1/operations/x", "Idempotency-Key: x")
+    #expect(http.node.command == Command(.settle([0x78], sentAgo: 0)))
   }
 }

@@ -12,96 +12,96 @@ struct SnapshotRouteTests {
 
   static func limits() -> Limits {
     var limits = Limits()
-    limits.snapshotPiece = 300
+    limits.snapshotChunk = 300
     limits.downloads = 2
     return limits
   }
 
-  static func talk(_ file: [UInt8]? = file) throws -> Conversation {
-    let talk = try Conversation(FakeNode(), limits())
-    talk.node.snapshot = file
-    return talk
+  static func connect(_ file: [UInt8]? = file) throws -> EmbeddedHTTPConnection {
+    let http = try EmbeddedHTTPConnection(FakeNode(), limits())
+    http.node.snapshot = file
+    return http
   }
 
-  /// Lets the node read for the download until it asks no more; returns all that was sent.
-  static func drain(_ talk: Conversation) throws -> [UInt8] {
+  /// Completes snapshot reads until none is pending, and returns the bytes sent to the client.
+  static func drain(_ http: EmbeddedHTTPConnection) throws -> [UInt8] {
     var sent: [UInt8] = []
-    while !talk.node.wished.isEmpty {
-      talk.node.readSnapshot()
-      sent += try talk.writes().flatMap { $0 }
+    while !http.node.pendingSnapshotReads.isEmpty {
+      http.node.readSnapshot()
+      sent += try http.writes().flatMap { $0 }
     }
     return sent
   }
 
-  @Test("whole and in order, with its position and length, and the connection goes on")
+  @Test("the whole file is sent with its position and size, and the connection stays open")
   func whole() throws {
-    let talk = try Self.talk()
-    try talk.request("GET", "/v1/snapshot")
+    let http = try Self.connect()
+    try http.request("GET", "/v1/snapshot")
     let response = try #require(
-      try Response.all(in: try Self.drain(talk), toHead: false).first)
+      try ParsedResponse.all(in: try Self.drain(http), toHead: false).first)
     #expect(response.status == 200 && response.body == Self.file)
     #expect(response.headers["content-type"] == "application/octet-stream")
     #expect(response.headers["x-snapshot-term"] == "6")
     #expect(response.headers["x-snapshot-index"] == "30")
     #expect(response.headers["x-snapshot-size"] == "1000")
-    #expect(talk.server.gauges.downloads == 0)
-    try talk.request("GET", "/livez")
-    #expect(try talk.response().status == 200)
+    #expect(http.server.metrics.downloads == 0)
+    try http.request("GET", "/livez")
+    #expect(try http.response().status == 200)
   }
 
-  @Test("a body that came with the request is given back")
+  @Test("the memory of a request body is released")
   func body() throws {
-    let talk = try Self.talk()
-    try talk.request("GET", "/v1/snapshot", body: [1, 2, 3])
-    _ = try Self.drain(talk)
-    #expect(talk.server.gauges.heldBytes == 0)
+    let http = try Self.connect()
+    try http.request("GET", "/v1/snapshot", body: [1, 2, 3])
+    _ = try Self.drain(http)
+    #expect(http.server.metrics.bufferedBytes == 0)
   }
 
-  @Test("from an offset on, as a download that broke off goes on", arguments: [0, 1, 999, 1000])
+  @Test("a download resumes from an offset", arguments: [0, 1, 999, 1000])
   func offset(offset: Int) throws {
-    let talk = try Self.talk()
-    try talk.request("GET", "/v1/snapshot?term=6&index=30&offset=\(offset)")
+    let http = try Self.connect()
+    try http.request("GET", "/v1/snapshot?term=6&index=30&offset=\(offset)")
     let response = try #require(
-      try Response.all(in: try Self.drain(talk), toHead: false).first)
+      try ParsedResponse.all(in: try Self.drain(http), toHead: false).first)
     #expect(response.body == Array(Self.file[offset...]))
     #expect(response.headers["x-snapshot-size"] == "1000")
   }
 
-  @Test("one piece is in memory: the next is read when the client has taken the last")
+  @Test("the next chunk is read only after the client has consumed the previous one")
   func backPressure() throws {
-    let talk = try Self.talk()
-    try talk.request("GET", "/v1/snapshot")
-    #expect(talk.node.wished.map(\.wish.count) == [300])
-    talk.channel.isWritable = false
-    talk.node.readSnapshot()
-    #expect(try talk.writes().count == 1)
-    #expect(talk.node.wished.isEmpty, "more was read for a client that takes nothing")
-    talk.channel.isWritable = true
-    talk.channel.pipeline.fireChannelWritabilityChanged()
-    #expect(talk.node.wished.map(\.wish.offset) == [300])
+    let http = try Self.connect()
+    try http.request("GET", "/v1/snapshot")
+    #expect(http.node.pendingSnapshotReads.map(\.request.count) == [300])
+    http.channel.isWritable = false
+    http.node.readSnapshot()
+    #expect(try http.writes().count == 1)
+    #expect(http.node.pendingSnapshotReads.isEmpty, "more was read for a client that takes nothing")
+    http.channel.isWritable = true
+    http.channel.pipeline.fireChannelWritabilityChanged()
+    #expect(http.node.pendingSnapshotReads.map(\.request.offset) == [300])
   }
 
-  @Test("a client that takes nothing is cut off, and its download forgotten")
+  @Test("a stalled client is disconnected and its download canceled")
   func stalled() throws {
-    let talk = try Self.talk()
-    try talk.request("GET", "/v1/snapshot")
-    talk.channel.isWritable = false
-    talk.channel.pipeline.fireChannelWritabilityChanged()
-    talk.node.readSnapshot()
-    talk.pass(ticks: Self.limits().stalledTicks)
-    #expect(!talk.isOpen && talk.server.gauges.downloads == 0)
+    let http = try Self.connect()
+    try http.request("GET", "/v1/snapshot")
+    http.channel.isWritable = false
+    http.channel.pipeline.fireChannelWritabilityChanged()
+    http.node.readSnapshot()
+    http.advance(ticks: Self.limits().stalledTicks)
+    #expect(!http.isOpen && http.server.metrics.downloads == 0)
   }
 
-  @Test("a connection that is cut off while its answers leave begins no download any more")
-  func cutBefore() async throws {
+  @Test("a connection closed while sending responses does not start a queued download")
+  func disconnectBeforeDownload() async throws {
     var limits = Self.limits()
     limits.unsentBytes = 10 << 20
-    let server = try await LoopbackServer(limits, answer: nil)
+    let server = try await LoopbackServer(limits, response: nil)
     let client = try LoopbackClient(try await server.listen(), receiveBuffer: 4096)
     let get = "GET /v1/kv/a?raw HTTP/1.1\r\nHost: localhost\r\n\r\n"
     client.send(
       String(repeating: get, count: 8) + "GET /v1/snapshot HTTP/1.1\r\nHost: localhost\r\n\r\n")
-    // More than the kernel holds for both sides: the second answer is too much.
+    // The value exceeds both socket buffers, so the second response passes the unsent-bytes limit.
     let value = [UInt8](repeating: 1, count: 6 << 20)[...]
     try await server.replyBackwards(to: 8, .found([.example("a", value)]))
     while try await server.connectionCount > 0 { await Task.yield() }
@@ -109,88 +109,88 @@ struct SnapshotRouteTests {
     try await server.drain()
   }
 
-  @Test("a request behind it is answered behind it")
+  @Test("a pipelined request gets its response after the download")
   func pipelined() throws {
-    let talk = try Self.talk()
-    talk.node.answer = .put(41)
-    try talk.send("GET /v1/snapshot HTTP/1.1\r\nHost: localhost\r\n\r\n")
-    try talk.request("PUT", "/v1/kv/a", body: [1])
-    #expect(try talk.writes().isEmpty)
-    let all = try Response.all(in: try Self.drain(talk), toHead: false)
+    let http = try Self.connect()
+    http.node.response = .put(41)
+    try http.send("GET /v1/snapshot HTTP/1.1\r\nHost: localhost\r\n\r\n")
+    try http.request("PUT", "/v1/kv/a", body: [1])
+    #expect(try http.writes().isEmpty)
+    let all = try ParsedResponse.all(in: try Self.drain(http), toHead: false)
     #expect(all.map(\.status) == [200, 200])
-    #expect(all.first?.body == Self.file && all.last?.member("revision") == "41")
+    #expect(all.first?.body == Self.file && all.last?.field("revision") == "41")
   }
 
   @Test("HEAD tells the length and reads no further")
   func head() throws {
-    let talk = try Self.talk()
-    try talk.request("HEAD", "/v1/snapshot")
-    let sent = try Self.drain(talk)
-    let response = try #require(try Response.all(in: sent, toHead: true).first)
+    let http = try Self.connect()
+    try http.request("HEAD", "/v1/snapshot")
+    let sent = try Self.drain(http)
+    let response = try #require(try ParsedResponse.all(in: sent, toHead: true).first)
     #expect(response.status == 200 && response.headers["content-length"] == "1000")
   }
 
-  @Test("a snapshot that is not here is 404, an offset behind its end too")
+  @Test("a missing snapshot or an offset past the end gets 404")
   func notFound() throws {
     for (file, query) in [
       (nil, ""), (Self.file, "?term=6&index=31"), (Self.file, "?term=6&index=30&offset=1001"),
     ] {
-      let talk = try Self.talk(file)
-      try talk.request("GET", "/v1/snapshot\(query)")
+      let http = try Self.connect(file)
+      try http.request("GET", "/v1/snapshot\(query)")
       let response = try #require(
-        try Response.all(in: try Self.drain(talk), toHead: false).first)
-      #expect(response.status == 404 && response.member("error", "code") == "not_found", "\(query)")
-      #expect(talk.server.gauges.downloads == 0 && talk.isOpen)
+        try ParsedResponse.all(in: try Self.drain(http), toHead: false).first)
+      #expect(response.status == 404 && response.field("error", "code") == "not_found", "\(query)")
+      #expect(http.server.metrics.downloads == 0 && http.isOpen)
     }
   }
 
-  @Test("half a position, or an offset of nothing in particular, is refused")
+  @Test("an incomplete position, or an offset without a position, is rejected")
   func badRequests() throws {
     for query in ["term=6", "index=30", "offset=3", "term=x&index=1", "offset=-1", "limit=3"] {
-      let talk = try Self.talk()
-      try talk.request("GET", "/v1/snapshot?\(query)")
-      #expect(try talk.response().status == 400, "\(query)")
-      #expect(talk.node.wished.isEmpty)
+      let http = try Self.connect()
+      try http.request("GET", "/v1/snapshot?\(query)")
+      #expect(try http.response().status == 400, "\(query)")
+      #expect(http.node.pendingSnapshotReads.isEmpty)
     }
   }
 
-  @Test("a file that cannot be read any more ends the connection: the client knows it is short")
-  func lost() throws {
-    let talk = try Self.talk()
-    try talk.request("GET", "/v1/snapshot")
-    talk.node.readSnapshot()
-    _ = try talk.writes()
-    talk.node.snapshot = nil
-    talk.node.readSnapshot()
-    talk.run()
-    #expect(!talk.isOpen && talk.server.gauges.downloads == 0)
+  @Test("a read failure closes the connection, so the client detects the truncation")
+  func unreadableFile() throws {
+    let http = try Self.connect()
+    try http.request("GET", "/v1/snapshot")
+    http.node.readSnapshot()
+    _ = try http.writes()
+    http.node.snapshot = nil
+    http.node.readSnapshot()
+    http.run()
+    #expect(!http.isOpen && http.server.metrics.downloads == 0)
   }
 
-  @Test("a client that leaves is forgotten, also while its piece is being read")
-  func left() throws {
-    let talk = try Self.talk()
-    try talk.request("GET", "/v1/snapshot")
-    talk.channel.close(promise: nil)
-    talk.run()
-    #expect(talk.server.gauges.downloads == 0)
-    talk.node.readSnapshot()
-    #expect(talk.node.wished.isEmpty && talk.server.gauges.downloads == 0)
+  @Test("a disconnect cancels the download, even during a chunk read")
+  func clientDisconnects() throws {
+    let http = try Self.connect()
+    try http.request("GET", "/v1/snapshot")
+    http.channel.close(promise: nil)
+    http.run()
+    #expect(http.server.metrics.downloads == 0)
+    http.node.readSnapshot()
+    #expect(http.node.pendingSnapshotReads.isEmpty && http.server.metrics.downloads == 0)
   }
 
   @Test("more downloads than the limit are answered 429")
   func tooMany() throws {
-    let talk = try Self.talk()
+    let http = try Self.connect()
     let others = try (0..<2).map { _ in
-      let channel = EmbeddedChannel(loop: talk.channel.embeddedEventLoop)
-      try talk.server.adopt(channel, by: talk.listener)
+      let channel = EmbeddedChannel(loop: http.channel.embeddedEventLoop)
+      try http.server.adopt(channel, by: http.listener)
       channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 1), promise: nil)
       channel.pipeline.fireChannelRead(
         ByteBuffer(string: "GET /v1/snapshot HTTP/1.1\r\nHost: localhost\r\n\r\n"))
       return channel
     }
-    #expect(talk.server.gauges.downloads == 2)
-    try talk.request("GET", "/v1/snapshot")
-    #expect(try talk.response().status == 429)
+    #expect(http.server.metrics.downloads == 2)
+    try http.request("GET", "/v1/snapshot")
+    #expect(try http.response().status == 429)
     for other in others { _ = try? other.finish(acceptAlreadyClosed: true) }
   }
 }

@@ -7,179 +7,179 @@ import Testing
 
 @testable import HTTPAPI
 
-/// A source whose pieces come when the test says so.
-private final class FakeSource: AnswerSource {
-  let endsWithInput: Bool
-  private(set) var asked = 0
-  private(set) var stops = 0
-  private var taker: (any PieceTaker)?
+/// A response source whose chunks are emitted by the test.
+private final class FakeResponseSource: ResponseSource {
+  let endsOnHalfClose: Bool
+  private(set) var requestCount = 0
+  private(set) var stopCount = 0
+  private var receiver: (any ResponseChunkReceiver)?
 
-  init(endsWithInput: Bool = true) { self.endsWithInput = endsWithInput }
+  init(endsWithInput: Bool = true) { self.endsOnHalfClose = endsWithInput }
 
-  func next(for connection: any PieceTaker) {
-    asked += 1
-    taker = connection
+  func next(for connection: any ResponseChunkReceiver) {
+    requestCount += 1
+    receiver = connection
   }
 
   func stop() {
-    stops += 1
-    taker = nil
+    stopCount += 1
+    receiver = nil
   }
 
-  func give(_ piece: AnswerPiece) {
-    let taker = taker
-    self.taker = nil
-    taker?.take(piece)
+  func emit(_ chunk: ResponseChunk) {
+    let receiver = receiver
+    self.receiver = nil
+    receiver?.receive(chunk)
   }
 
   func begin(_ text: String, length: Int? = nil) {
-    var head = ResponseHead(stamp: FakeNode().stamp)
-    head.content = .lines
-    give(.begin(head, length: length, Array(text.utf8)[...]))
+    var head = ResponseHead(header: FakeNode().header)
+    head.content = .ndjson
+    emit(.begin(head, length: length, Array(text.utf8)[...]))
   }
 
-  func more(_ text: String) { give(.more(Array(text.utf8)[...])) }
+  func more(_ text: String) { emit(.more(Array(text.utf8)[...])) }
 }
 
-@Suite("Answers that go on")
+@Suite("Streaming responses")
 struct StreamingTests {
-  private func text(_ talk: Conversation) throws -> String {
-    String(decoding: try talk.writes().flatMap { $0 }, as: UTF8.self)
+  private func text(_ http: EmbeddedHTTPConnection) throws -> String {
+    String(decoding: try http.writes().flatMap { $0 }, as: UTF8.self)
   }
 
-  @Test("each line leaves in the turn in which it comes, as a chunk of its own")
+  @Test("each line is sent immediately as its own chunk")
   func lines() throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source)
-    #expect(try talk.writes().isEmpty)
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source)
+    #expect(try http.writes().isEmpty)
     source.begin("one\n")
-    let begun = try text(talk)
-    #expect(begun.hasPrefix("HTTP/1.1 200 OK\r\n") && begun.hasSuffix("\r\n\r\n4\r\none\n\r\n"))
-    #expect(begun.contains("Transfer-Encoding: chunked") && !begun.contains("Content-Length"))
-    #expect(begun.contains("\r\nX-Accel-Buffering: no\r\n"))
+    let initial = try text(http)
+    #expect(initial.hasPrefix("HTTP/1.1 200 OK\r\n") && initial.hasSuffix("\r\n\r\n4\r\none\n\r\n"))
+    #expect(initial.contains("Transfer-Encoding: chunked") && !initial.contains("Content-Length"))
+    #expect(initial.contains("\r\nX-Accel-Buffering: no\r\n"))
     source.more("and two\n")
-    #expect(try text(talk) == "8\r\nand two\n\r\n")
-    source.give(.end([]))
-    #expect(try text(talk) == "0\r\n\r\n")
-    #expect(source.stops == 1 && talk.isOpen)
-    try talk.request("GET", "/livez")
-    #expect(try talk.response().status == 200)
+    #expect(try text(http) == "8\r\nand two\n\r\n")
+    source.emit(.end([]))
+    #expect(try text(http) == "0\r\n\r\n")
+    #expect(source.stopCount == 1 && http.isOpen)
+    try http.request("GET", "/livez")
+    #expect(try http.response().status == 200)
   }
 
-  @Test("the next piece is asked for when the client has taken the last")
+  @Test("the next chunk is requested after the client has consumed the previous one")
   func backPressure() throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source)
-    talk.channel.isWritable = false
-    talk.channel.pipeline.fireChannelWritabilityChanged()
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source)
+    http.channel.isWritable = false
+    http.channel.pipeline.fireChannelWritabilityChanged()
     source.begin("one\n")
-    talk.run()
-    #expect(source.asked == 1)
-    talk.channel.isWritable = true
-    talk.channel.pipeline.fireChannelWritabilityChanged()
-    #expect(source.asked == 2)
+    http.run()
+    #expect(source.requestCount == 1)
+    http.channel.isWritable = true
+    http.channel.pipeline.fireChannelWritabilityChanged()
+    #expect(source.requestCount == 2)
   }
 
-  @Test("a client that hangs up is not followed any longer", arguments: [false, true])
-  func hangUp(isBegun: Bool) throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source)
-    if isBegun { source.begin("one\n") }
-    talk.channel.close(promise: nil)
-    talk.run()
-    #expect(source.stops == 1)
+  @Test("a disconnect stops the source", arguments: [false, true])
+  func disconnect(hasStarted: Bool) throws {
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source)
+    if hasStarted { source.begin("one\n") }
+    http.channel.close(promise: nil)
+    http.run()
+    #expect(source.stopCount == 1)
   }
 
-  @Test("who closes the sending side does not listen for news any more")
+  @Test("a half-close ends an open-ended stream")
   func halfClose() throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source)
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source)
     source.begin("one\n")
-    _ = try talk.writes()
-    talk.sendEnd()
-    #expect(try text(talk) == "0\r\n\r\n")
-    #expect(source.stops == 1 && !talk.isOpen)
-    let early = try Conversation()
-    let silent = FakeSource()
-    try early.follow(silent)
-    early.sendEnd()
+    _ = try http.writes()
+    http.closeOutput()
+    #expect(try text(http) == "0\r\n\r\n")
+    #expect(source.stopCount == 1 && !http.isOpen)
+    let early = try EmbeddedHTTPConnection()
+    let silent = FakeResponseSource()
+    try early.stream(silent)
+    early.closeOutput()
     #expect(try early.response().status == 400)
-    #expect(silent.stops == 1 && !early.isOpen)
+    #expect(silent.stopCount == 1 && !early.isOpen)
   }
 
-  @Test("a body of known length is finished also for who has closed the sending side")
+  @Test("a body of known length is completed after a half-close")
   func sized() throws {
-    let talk = try Conversation()
-    let source = FakeSource(endsWithInput: false)
-    try talk.follow(source)
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource(endsWithInput: false)
+    try http.stream(source)
     source.begin("one\n", length: 8)
-    talk.sendEnd()
-    #expect(talk.isOpen)
+    http.closeOutput()
+    #expect(http.isOpen)
     source.more("two\nthree\n")
-    let response = try talk.response()
-    #expect(response.text == "one\ntwo\n" && source.stops == 1 && !talk.isOpen)
+    let response = try http.response()
+    #expect(response.text == "one\ntwo\n" && source.stopCount == 1 && !http.isOpen)
   }
 
-  @Test("a client of HTTP/1.0 gets no chunks, and the end by the connection's")
+  @Test("an HTTP/1.0 stream is not chunked and ends by closing the connection")
   func oldClient() throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source, .init(isOld: true, persistence: .keepAliveSpoken))
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source, .init(isHTTP10: true, persistence: .explicitKeepAlive))
     source.begin("one\n")
-    let begun = try text(talk)
-    #expect(begun.hasSuffix("\r\n\r\none\n") && begun.contains("Connection: close"))
-    #expect(!begun.contains("Transfer-Encoding"))
-    source.give(.end([]))
-    talk.run()
-    #expect(!talk.isOpen)
+    let initial = try text(http)
+    #expect(initial.hasSuffix("\r\n\r\none\n") && initial.contains("Connection: close"))
+    #expect(!initial.contains("Transfer-Encoding"))
+    source.emit(.end([]))
+    http.run()
+    #expect(!http.isOpen)
   }
 
-  @Test("HEAD learns the head and follows nothing")
+  @Test("HEAD returns the headers and stops the source")
   func head() throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source, .init(isHead: true))
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source, .init(isHead: true))
     source.begin("one\n")
-    #expect(try text(talk).hasSuffix("\r\n\r\n"))
-    #expect(source.stops == 1 && talk.isOpen)
+    #expect(try text(http).hasSuffix("\r\n\r\n"))
+    #expect(source.stopCount == 1 && http.isOpen)
   }
 
-  @Test("what stands behind such an answer waits for its end")
+  @Test("a pipelined response waits for the stream to end")
   func pipelined() throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source)
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source)
     source.begin("one\n")
-    try talk.request("GET", "/livez")
-    #expect(try !text(talk).contains("ok"))
-    source.give(.end([]))
-    #expect(try text(talk).hasSuffix("ok\n"))
+    try http.request("GET", "/livez")
+    #expect(try !text(http).contains("ok"))
+    source.emit(.end([]))
+    #expect(try text(http).hasSuffix("ok\n"))
   }
 
-  @Test("a server that drains ends it, so that its client goes elsewhere")
+  @Test("draining ends the stream, so that the client reconnects elsewhere")
   func draining() throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source)
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source)
     source.begin("one\n")
-    _ = try talk.writes()
-    _ = talk.server.drain(within: .seconds(1))
-    #expect(try text(talk) == "0\r\n\r\n")
-    #expect(source.stops == 1 && !talk.isOpen)
+    _ = try http.writes()
+    _ = http.server.drain(within: .seconds(1))
+    #expect(try text(http) == "0\r\n\r\n")
+    #expect(source.stopCount == 1 && !http.isOpen)
   }
 
-  @Test("a source that breaks ends the connection, so that nobody takes a part for the whole")
+  @Test("a source failure closes the connection, so the client detects the truncation")
   func broken() throws {
-    let talk = try Conversation()
-    let source = FakeSource()
-    try talk.follow(source)
+    let http = try EmbeddedHTTPConnection()
+    let source = FakeResponseSource()
+    try http.stream(source)
     source.begin("one\n")
-    talk.run()
-    source.give(.broken)
-    #expect(!talk.isOpen && source.stops == 1)
+    http.run()
+    source.emit(.aborted)
+    #expect(!http.isOpen && source.stopCount == 1)
   }
 }

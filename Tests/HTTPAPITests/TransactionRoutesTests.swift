@@ -7,15 +7,15 @@ import Testing
 
 @Suite("POST with a document: txn, compact, transfer, snapshot")
 struct TransactionRoutesTests {
-  private func post(_ path: String, _ body: String) throws -> Conversation {
-    let talk = try Conversation()
-    try talk.request("POST", path, body: Array(body.utf8))
-    return talk
+  private func post(_ path: String, _ body: String) throws -> EmbeddedHTTPConnection {
+    let http = try EmbeddedHTTPConnection()
+    try http.request("POST", path, body: Array(body.utf8))
+    return http
   }
 
   @Test("a transaction's comparisons and steps arrive as they were written")
   func transaction() throws {
-    let talk = try post(
+    let http = try post(
       "/v1/txn",
       """
       {"compare":[{"key":"a","mod_revision":7},{"relation":"<","version":2,"prefix":"p"},
@@ -39,12 +39,12 @@ struct TransactionRoutesTests {
         Comparison(range: .prefix([0x70]), relation: .less, target: .version(2)),
         Comparison(range: .key([0xff]), relation: .notEqual, target: .value([0])),
       ], success: [.put(put), .delete(delete), .transaction(nested)], failure: [.range(query)])
-    #expect(talk.node.command == Command(.transaction(expected)))
+    #expect(http.node.command == Command(.transaction(expected)))
   }
 
   @Test("a transaction's result shows each step, nested ones too")
   func result() throws {
-    let talk = try post("/v1/txn", #"{"success":[{"put":{"key":"a"}}]}"#)
+    let http = try post("/v1/txn", #"{"success":[{"put":{"key":"a"}}]}"#)
     let page = RangeResult(
       items: [.example("a")], count: 1, more: false, readRevision: Revision(41))
     let nested = TransactionResult(succeeded: false, steps: [])
@@ -53,9 +53,9 @@ struct TransactionRoutesTests {
       steps: [
         .put(previous: nil), .deleted(count: 2, previous: []), .range(page), .transaction(nested),
       ])
-    talk.node.reply(
+    http.node.reply(
       .written(CommandResult(revision: Revision(41), outcome: .transaction(result))))
-    let text = try talk.response().text
+    let text = try http.response().text
     #expect(
       text.hasPrefix(
         #"{"revision":41,"succeeded":true,"results":[{"put":{}},{"delete":{"deleted":2}},"#))
@@ -64,7 +64,7 @@ struct TransactionRoutesTests {
   }
 
   @Test(
-    "what is no transaction is refused",
+    "invalid transactions are rejected",
     arguments: [
       "", "[]", "{", "{}x", #"{"sucess":[]}"#, #"{"compare":[{"key":"a"}]}"#,
       #"{"compare":[{"version":1}]}"#, #"{"compare":[{"key":"a","version":1,"lease":2}]}"#,
@@ -75,34 +75,34 @@ struct TransactionRoutesTests {
       #"{"success":[{"delete":{}}]}"#, #"{"success":[{"put":{"key_b64":"?"}}]}"#,
       #"{"success":[{"range":{"key":"a","limit":0}}]}"#, "{\"success\":[\u{0}]}",
     ])
-  func refusals(_ body: String) throws {
-    let talk = try post("/v1/txn", body)
-    let response = try talk.response()
+  func rejections(_ body: String) throws {
+    let http = try post("/v1/txn", body)
+    let response = try http.response()
     #expect(response.status == 400)
-    #expect(response.member("error", "code") == "bad_request")
-    #expect(talk.node.asked.isEmpty)
+    #expect(response.field("error", "code") == "bad_request")
+    #expect(http.node.pendingCalls.isEmpty)
   }
 
-  @Test("a step that deletes everything says so in words, as the path does")
+  @Test("a step that deletes all keys requires all=true")
   func deleteAll() throws {
     for step in ["{}", #"{"prefix":""}"#, #"{"start":""}"#, #"{"prefix":"a","all":true}"#] {
       let response = try post("/v1/txn", #"{"success":[{"delete":\#(step)}]}"#).response()
       #expect(response.status == 400, "\(step)")
     }
     for step in [#"{"all":true}"#, #"{"prefix":"","all":true}"#] {
-      let talk = try post("/v1/txn", #"{"success":[{"delete":\#(step)}]}"#)
+      let http = try post("/v1/txn", #"{"success":[{"delete":\#(step)}]}"#)
       let expected = Transaction(
         compare: [], success: [.delete(Delete(range: .all))], failure: [])
-      #expect(talk.node.command == Command(.transaction(expected)), "\(step)")
+      #expect(http.node.command == Command(.transaction(expected)), "\(step)")
     }
   }
 
   @Test("a step can put with a lease")
   func lease() throws {
-    let talk = try post("/v1/txn", #"{"success":[{"put":{"key":"a","lease":3}}]}"#)
+    let http = try post("/v1/txn", #"{"success":[{"put":{"key":"a","lease":3}}]}"#)
     let put = Put(key: [0x61], value: [], lease: LeaseID(3))
     #expect(
-      talk.node.command
+      http.node.command
         == Command(.transaction(Transaction(compare: [], success: [.put(put)], failure: []))))
   }
 
@@ -115,12 +115,12 @@ struct TransactionRoutesTests {
         #"{"compare":[{"key":"a","version":0}],"success":[{"txn":{"failure":[\#(steps)]}}]}"#
     }
     #expect(try post("/v1/txn", body(128)).node.command != nil)
-    let refused = try post("/v1/txn", body(129)).response()
-    #expect(refused.status == 413)
-    #expect(refused.text.contains("transaction_operations"))
+    let rejected = try post("/v1/txn", body(129)).response()
+    #expect(rejected.status == 413)
+    #expect(rejected.text.contains("transaction_operations"))
   }
 
-  @Test("a transaction nested without end is refused, not followed")
+  @Test("a too deeply nested transaction is rejected")
   func nesting() throws {
     let deep = String(repeating: #"{"success":[{"txn":"#, count: 5000)
     #expect(try post("/v1/txn", deep).response().status == 413)
@@ -137,46 +137,46 @@ struct TransactionRoutesTests {
 
   @Test("compaction names a revision")
   func compact() throws {
-    let talk = try post("/v1/compact", #"{"revision":30}"#)
-    #expect(talk.node.command == Command(.compact(Revision(30))))
-    talk.node.reply(
+    let http = try post("/v1/compact", #"{"revision":30}"#)
+    #expect(http.node.command == Command(.compact(Revision(30))))
+    http.node.reply(
       .written(CommandResult(revision: Revision(40), outcome: .compacted)))
-    #expect(try talk.response().text == #"{"revision":40}"#)
+    #expect(try http.response().text == #"{"revision":40}"#)
     #expect(try post("/v1/compact", "").response().status == 400)
     #expect(try post("/v1/compact", #"{"rev":30}"#).response().status == 400)
   }
 
   @Test("a refusal of the state machine has its own status and is not applied")
-  func storeRefusal() throws {
-    let talk = try post("/v1/compact", #"{"revision":3}"#)
-    talk.node.reply(
+  func storeRejection() throws {
+    let http = try post("/v1/compact", #"{"revision":3}"#)
+    http.node.reply(
       .written(
         CommandResult(
           revision: Revision(40), outcome: .refused(.compacted(oldest: Revision(30))))))
-    let response = try talk.response()
+    let response = try http.response()
     #expect(response.status == 410)
-    #expect(response.member("error", "outcome") == "not_applied")
-    #expect(response.member("error", "message")?.contains("30") == true)
+    #expect(response.field("error", "outcome") == "not_applied")
+    #expect(response.field("error", "message")?.contains("30") == true)
   }
 
   @Test("leadership goes to the node that is named, or to the best")
   func transfer() throws {
     let path = "/v1/cluster/leader/transfer"
     let named = try post(path, #"{"to":2}"#)
-    #expect(named.node.asked[0].call.request == .transferLeadership(to: NodeID(2)))
+    #expect(named.node.pendingCalls[0].call.request == .transferLeadership(to: NodeID(2)))
     named.node.reply(.transferred(to: NodeID(2)))
     #expect(try named.response().text == #"{"leader":2}"#)
-    #expect(try post(path, "").node.asked[0].call.request == .transferLeadership(to: nil))
-    #expect(try post(path, "{}").node.asked[0].call.request == .transferLeadership(to: nil))
+    #expect(try post(path, "").node.pendingCalls[0].call.request == .transferLeadership(to: nil))
+    #expect(try post(path, "{}").node.pendingCalls[0].call.request == .transferLeadership(to: nil))
     #expect(try post(path, #"{"to":"x"}"#).response().status == 400)
   }
 
   @Test("a snapshot is answered with its position and size")
   func snapshot() throws {
-    let talk = try post("/v1/snapshot", "")
-    #expect(talk.node.asked[0].call.request == .takeSnapshot)
-    talk.node.reply(
+    let http = try post("/v1/snapshot", "")
+    #expect(http.node.pendingCalls[0].call.request == .takeSnapshot)
+    http.node.reply(
       .snapshotTaken(LogPosition(term: Term(7), index: LogIndex(41)), bytes: 1234))
-    #expect(try talk.response().text == #"{"term":7,"index":41,"bytes":1234}"#)
+    #expect(try http.response().text == #"{"term":7,"index":41,"bytes":1234}"#)
   }
 }

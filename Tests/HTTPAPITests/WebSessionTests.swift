@@ -8,64 +8,68 @@ import Testing
 
 @Suite("/v1/websessions")
 struct WebSessionTests {
-  private let talk: Conversation
-  private var served = Served()
+  private let http: EmbeddedHTTPConnection
+  private var backend = StoreBackend()
 
-  init() throws { talk = try Conversation() }
+  init() throws { http = try EmbeddedHTTPConnection() }
 
-  private mutating func ask(
+  private mutating func send(
     _ method: String, _ target: String, _ body: String = "", header: String = "X-None: 1"
-  ) throws -> Response {
-    try talk.request(method, target, header, body: Array(body.utf8))
-    served.answer(talk)
-    return try talk.response()
+  ) throws -> ParsedResponse {
+    try http.request(method, target, header, body: Array(body.utf8))
+    backend.serve(http)
+    return try http.response()
   }
 
-  private mutating func begin(_ body: String) throws -> String {
-    try #require(try ask("POST", "/v1/websessions", body).member("id"))
+  private mutating func createSession(_ body: String) throws -> String {
+    try #require(try send("POST", "/v1/websessions", body).field("id"))
   }
 
-  @Test("a session begins with an id that nobody guesses, is read, changed and ended")
-  mutating func life() throws {
-    let begun = try ask("POST", "/v1/websessions", #"{"ttl":"10m","user":"ann","value":"v"}"#)
-    let id = try #require(begun.member("id"))
-    #expect(id.utf8.count == 32 && begun.text.hasSuffix(#""revision":2,"ttl_ms":600000}"#))
+  @Test("a session is created with a random ID, read, updated and deleted")
+  mutating func lifecycle() throws {
+    let created = try send("POST", "/v1/websessions", #"{"ttl":"10m","user":"ann","value":"v"}"#)
+    let id = try #require(created.field("id"))
+    #expect(id.utf8.count == 32 && created.text.hasSuffix(#""revision":2,"ttl_ms":600000}"#))
     let path = "/v1/websessions/\(id)"
-    let read = try ask("GET", path)
+    let read = try send("GET", path)
     #expect(read.text == #"{"id":"\#(id)","user":"ann","value":"v","revision":2}"#)
     #expect(read.headers["etag"] == "\"2\"")
     #expect(
-      try ask("PUT", path, #"{"value":"w"}"#, header: "If-Match: 2").text == #"{"revision":3}"#)
-    let late = try ask("PUT", path, #"{"value":"x"}"#, header: "If-Match: 2")
+      try send("PUT", path, #"{"value":"w"}"#, header: "If-Match: 2").text == #"{"revision":3}"#)
+    let late = try send("PUT", path, #"{"value":"x"}"#, header: "If-Match: 2")
     let current = #""current":{"id":"\#(id)","user":"ann","value":"w","revision":3}}"#
     #expect(late.status == 412 && late.text.hasSuffix(current))
-    #expect(try ask("PUT", path, #"{"value":"y"}"#).status == 200)
-    #expect(try ask("DELETE", path).member("ended") == "1")
-    for method in ["GET", "DELETE"] { #expect(try ask(method, path).status == 404) }
-    #expect(try ask("PUT", path, #"{"value":"z"}"#).status == 404)
-    #expect(served.store.statistics.keys == 0)
+    #expect(try send("PUT", path, #"{"value":"y"}"#).status == 200)
+    #expect(try send("DELETE", path).field("ended") == "1")
+    for method in ["GET", "DELETE"] { #expect(try send(method, path).status == 404) }
+    #expect(try send("PUT", path, #"{"value":"z"}"#).status == 404)
+    #expect(backend.store.statistics.keys == 0)
   }
 
-  @Test("a use is written now and then, not with every page")
-  mutating func uses() throws {
-    let id = try begin("")
-    _ = try ask("GET", "/v1/websessions/\(id)")
-    let written = served.store.appliedIndex
-    for _ in 0..<5 { #expect(try ask("GET", "/v1/websessions/\(id)").status == 200) }
-    #expect(served.store.appliedIndex == written)
-    // So that it lives its whole time after a use that was not written.
-    #expect(served.store.leases(after: nil).leases.first?.timeToLive == 2_025_000)
+  @Test("not every access to a session writes a renewal")
+  mutating func throttledRenewal() throws {
+    let id = try createSession("")
+    _ = try send("GET", "/v1/websessions/\(id)")
+    let written = backend.store.appliedIndex
+    for _ in 0..<5 { #expect(try send("GET", "/v1/websessions/\(id)").status == 200) }
+    #expect(backend.store.appliedIndex == written)
+    // The TTL is padded so that a session lasts its full time after an access that did not renew
+    // it.
+    #expect(backend.store.leases(after: nil).leases.first?.timeToLive == 2_025_000)
   }
 
   @Test("all sessions of a user end together, and nobody else's")
   mutating func endAll() throws {
-    let ann = [try begin(#"{"user":"ann"}"#), try begin(#"{"user":"ann"}"#)]
-    let others = [try begin(#"{"user":"ann/x"}"#), try begin(#"{"user":"anna"}"#), try begin("{}")]
-    let ended = try ask("DELETE", "/v1/websessions?user=ann")
+    let ann = [try createSession(#"{"user":"ann"}"#), try createSession(#"{"user":"ann"}"#)]
+    let others = [
+      try createSession(#"{"user":"ann/x"}"#), try createSession(#"{"user":"anna"}"#),
+      try createSession("{}"),
+    ]
+    let ended = try send("DELETE", "/v1/websessions?user=ann")
     #expect(ended.text == #"{"ended":2,"revision":7}"#)
-    for id in ann { #expect(try ask("GET", "/v1/websessions/\(id)").status == 404) }
-    for id in others { #expect(try ask("GET", "/v1/websessions/\(id)").status == 200) }
-    #expect(try ask("DELETE", "/v1/websessions").status == 400)
+    for id in ann { #expect(try send("GET", "/v1/websessions/\(id)").status == 404) }
+    for id in others { #expect(try send("GET", "/v1/websessions/\(id)").status == 200) }
+    #expect(try send("DELETE", "/v1/websessions").status == 400)
   }
 
   @Test("ending many sessions stops at a rejected write, and says what was applied before it")
@@ -76,45 +80,45 @@ struct WebSessionTests {
     }
     let applied = written(.transaction(TransactionResult(succeeded: true, steps: [])))
     for (before, outcome) in [([], "not_applied"), ([page, applied], "unknown")] {
-      try talk.request("DELETE", "/v1/websessions?user=ann")
+      try http.request("DELETE", "/v1/websessions?user=ann")
       for reply in before + [page, written(.refused(.forbidden(.write)))] {
-        talk.run()
-        talk.node.reply(reply)
+        http.run()
+        http.node.reply(reply)
       }
-      try #require(talk.node.asked.isEmpty)
-      let response = try talk.response()
-      #expect(response.status == 403 && response.member("error", "outcome") == outcome)
+      try #require(http.node.pendingCalls.isEmpty)
+      let response = try http.response()
+      #expect(response.status == 403 && response.field("error", "outcome") == outcome)
       #expect(response.text.contains("1 sessions were deleted") == !before.isEmpty)
     }
   }
 
   @Test("a request that is repeated begins no second session")
-  mutating func once() throws {
-    let first = try ask("POST", "/v1/websessions", "{}", header: "Idempotency-Key: k")
-    let again = try ask("POST", "/v1/websessions", "{}", header: "Idempotency-Key: k")
+  mutating func idempotentCreate() throws {
+    let first = try send("POST", "/v1/websessions", "{}", header: "Idempotency-Key: k")
+    let again = try send("POST", "/v1/websessions", "{}", header: "Idempotency-Key: k")
     #expect(first.status == 200 && again.text == first.text)
-    let other = try ask(
+    let other = try send(
       "POST", "/v1/websessions", #"{"user":"ann"}"#, header: "Idempotency-Key: k")
     #expect(other.status == 422)
   }
 
-  @Test("a request of several steps counts among those that wait, until it is answered or given up")
+  @Test("a multi-step request counts as in flight until it completes or is abandoned")
   mutating func inFlight() throws {
     var limits = Limits()
     limits.inFlight = 1
-    let busy = try Conversation(FakeNode(), limits)
-    let other = try busy.another()
-    for isGivenUp in [true, false] {
-      let client = try busy.another()
+    let busy = try EmbeddedHTTPConnection(FakeNode(), limits)
+    let other = try busy.openAnother()
+    for isAbandoned in [true, false] {
+      let client = try busy.openAnother()
       try client.request("POST", "/v1/websessions")
       client.run()
       try other.request("GET", "/v1/kv/a")
-      other.pass(.milliseconds(50))
+      other.advance(.milliseconds(50))
       #expect(try other.response().status == 429)
-      if isGivenUp { client.channel.close(promise: nil) } else { served.answer(client) }
+      if isAbandoned { client.channel.close(promise: nil) } else { backend.serve(client) }
       client.run()
-      #expect(busy.server.gauges.inFlight == 0)
-      busy.node.asked = []
+      #expect(busy.server.metrics.inFlight == 0)
+      busy.node.pendingCalls = []
     }
   }
 
@@ -129,6 +133,6 @@ struct WebSessionTests {
   mutating func badInput(
     _ method: String, _ path: String, _ body: String, _ status: Int
   ) throws {
-    #expect(try ask(method, "/v1/websessions" + path, body).status == status)
+    #expect(try send(method, "/v1/websessions" + path, body).status == status)
   }
 }

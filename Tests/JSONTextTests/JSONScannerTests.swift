@@ -6,7 +6,7 @@ import Testing
 struct JSONScannerTests {
   private func scanner(_ text: String) -> JSONScanner { JSONScanner(Array(text.utf8)) }
 
-  @Test("an object is read member by member, and what is not known is passed over")
+  @Test("an object is read member by member, skipping unknown members")
   func members() throws {
     var limit: UInt64?
     var scanner = scanner(#"{"more":[1,{}],"limit":7}"#)
@@ -60,8 +60,8 @@ struct JSONScannerTests {
       #""\x""#, #""\u12""#, #""\ud800""#, #""\ud800\u0041""#, #""\udc00""#, "\"\n\"", "nul", "tru",
       "01", "-", "1.", ".5", "1e", "+1", "'a'", "NaN", "1 1", "[]]", "{}{", "\u{feff}1",
     ])
-  func refusals(_ text: String) {
-    #expect(throws: JSONFault.self) {
+  func rejections(_ text: String) {
+    #expect(throws: JSONError.self) {
       var scanner = scanner(text)
       try scanner.skipValue()
       try scanner.finish()
@@ -71,28 +71,28 @@ struct JSONScannerTests {
   @Test("bytes that are not UTF-8 are refused and named")
   func illFormedText() {
     var scanner = JSONScanner(Array("\"ab".utf8) + [0xc0, 0x80] + Array("\"".utf8))
-    #expect(throws: JSONFault.notUnicode(at: 3)) { try scanner.readString() }
+    #expect(throws: JSONError.notUnicode(at: 3)) { try scanner.readString() }
   }
 
   @Test("the end, an escape and a control character are found at every place of a string")
-  func places() throws {
+  func everyOffset() throws {
     for before in 0..<24 {
-      for behind in [0, 1, 7, 8, 17] {
+      for after in [0, 1, 7, 8, 17] {
         let (left, right) = (
-          String(repeating: "ä", count: before), String(repeating: "~", count: behind)
+          String(repeating: "ä", count: before), String(repeating: "~", count: after)
         )
         #expect(try read("\"\(left)\" ,\(right)\"") == left)
         #expect(try read("\"\(left)\\n\(right)\"") == "\(left)\n\(right)")
         #expect(try read("\"\(left)\\\\\(right)\\\"\"") == "\(left)\\\(right)\"")
-        #expect(throws: JSONFault.truncated) { try read("\"\(left)\(right)") }
-        let control = JSONFault.badEscape(at: 1 + left.utf8.count)
+        #expect(throws: JSONError.truncated) { try read("\"\(left)\(right)") }
+        let control = JSONError.badEscape(at: 1 + left.utf8.count)
         #expect(throws: control) { try read("\"\(left)\u{1f}\(right)\"") }
         #expect(throws: control) { try read("\"\(left)\u{0}\(right)\"") }
       }
     }
   }
 
-  private func read(_ text: String) throws(JSONFault) -> String {
+  private func read(_ text: String) throws(JSONError) -> String {
     var scanner = scanner(text)
     return try scanner.readString()
   }
@@ -103,14 +103,14 @@ struct JSONScannerTests {
     try deepest.skipValue()
     try deepest.finish()
     var deeper = scanner(String(repeating: "[", count: 65))
-    #expect(throws: JSONFault.tooDeep(at: 65)) { try deeper.skipValue() }
+    #expect(throws: JSONError.tooDeep(at: 65)) { try deeper.skipValue() }
   }
 
   @Test(
     "numbers that do not fit are refused, not rounded", arguments: ["1.5", "-1", "1e3", "\"+1\""])
   func numbersThatDoNotFit(_ text: String) {
     var scanner = scanner(text)
-    #expect(throws: JSONFault.outOfRange(at: 0)) { try scanner.readUInt64() }
+    #expect(throws: JSONError.outOfRange(at: 0)) { try scanner.readUInt64() }
   }
 
   @Test("the largest number is read and one more is refused")
@@ -118,15 +118,15 @@ struct JSONScannerTests {
     var largest = scanner("18446744073709551615")
     #expect(try largest.readUInt64() == .max)
     var more = scanner("18446744073709551616")
-    #expect(throws: JSONFault.outOfRange(at: 0)) { try more.readUInt64() }
+    #expect(throws: JSONError.outOfRange(at: 0)) { try more.readUInt64() }
   }
 
   @Test("every string the writer writes is read back equal")
   func roundTrip() throws {
-    var dice = Dice(seed: 11)
+    var random = SeededRandom(seed: 11)
     for _ in 0..<500 {
-      let scalars = (0..<dice.below(40)).compactMap { _ in
-        Unicode.Scalar(UInt32(dice.below(dice.chance(1, in: 2) ? 0x80 : 0x11_0000)))
+      let scalars = (0..<random.below(40)).compactMap { _ in
+        Unicode.Scalar(UInt32(random.below(random.chance(1, in: 2) ? 0x80 : 0x11_0000)))
       }
       var text = String.UnicodeScalarView()
       text.append(contentsOf: scalars)
@@ -141,13 +141,13 @@ struct JSONScannerTests {
   @Test("no cut and no changed byte of a document makes the scanner trap")
   func damage() {
     let document = Array(#"{"k":["a\n\u00e9é",-1.5e2,{"x":null}],"t":true}"#.utf8)
-    var dice = Dice(seed: 12)
+    var random = SeededRandom(seed: 12)
     for cut in 0..<document.count {
-      #expect(throws: JSONFault.self) { try read(Array(document[..<cut])) }
+      #expect(throws: JSONError.self) { try read(Array(document[..<cut])) }
     }
     for _ in 0..<2000 {
       var damaged = document
-      damaged[Int(dice.below(UInt64(document.count)))] = UInt8(dice.below(256))
+      damaged[Int(random.below(UInt64(document.count)))] = UInt8(random.below(256))
       try? read(damaged)
     }
   }

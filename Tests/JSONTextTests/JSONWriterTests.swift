@@ -46,15 +46,15 @@ struct JSONWriterTests {
         == "\"a\\\"b\\\\c\\n\\t\\r\\b\\f\\u001f\\u0000/é\u{7f}\"")
   }
 
-  @Test("what needs an escape is found at every place among every neighbour")
+  @Test("bytes are escaped correctly at every offset and next to any byte")
   func escapesAnywhere() {
     for byte in UInt8(0)..<0x80 {
-      for place in 0..<17 {
-        for neighbour: UInt8 in [0x00, 0x1f, 0x20, 0x21, 0x22, 0x23, 0x5b, 0x5c, 0x5d, 0x7f] {
+      for offset in 0..<17 {
+        for neighbor: UInt8 in [0x00, 0x1f, 0x20, 0x21, 0x22, 0x23, 0x5b, 0x5c, 0x5d, 0x7f] {
           var bytes = [UInt8](repeating: UInt8(ascii: "a"), count: 17)
-          bytes[place] = byte
-          if place > 0 { bytes[place - 1] = neighbour }
-          let wanted = bytes.map { byte in
+          bytes[offset] = byte
+          if offset > 0 { bytes[offset - 1] = neighbor }
+          let expected = bytes.map { byte in
             switch byte {
             case 0x22: "\\\""
             case 0x5c: "\\\\"
@@ -68,7 +68,7 @@ struct JSONWriterTests {
             default: String(UnicodeScalar(byte))
             }
           }
-          #expect(text { $0.value(text: bytes[...]) } == "\"\(wanted.joined())\"")
+          #expect(text { $0.value(text: bytes[...]) } == "\"\(expected.joined())\"")
         }
       }
     }

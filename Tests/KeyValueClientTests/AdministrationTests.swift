@@ -4,13 +4,13 @@ import Testing
 
 @Suite("Requests for users, roles, service addresses and lease TTLs", .serialized, .realTime)
 struct AdministrationTests {
-  private static let lost = ScriptedServer.Act.error(504, "timeout", outcome: "unknown")
+  private static let lost = ScriptedServer.Action.error(504, "timeout", outcome: "unknown")
 
   /// `METHOD path body` of each request.
   private func requests(of server: ScriptedServer) -> [String] {
-    server.seen.map { seen in
-      let body = seen.text.split(separator: "\r\n", omittingEmptySubsequences: false).last ?? ""
-      return seen.line.prefix { $0 != "?" } + (body.isEmpty ? "" : " \(body)")
+    server.requests.map { request in
+      let body = request.text.split(separator: "\r\n", omittingEmptySubsequences: false).last ?? ""
+      return request.line.prefix { $0 != "?" } + (body.isEmpty ? "" : " \(body)")
     }
   }
 
@@ -42,9 +42,9 @@ struct AdministrationTests {
     let client = KeyValueClient.of([server])
     let user = await #expect(throws: ClientError.self) { try await client.removeUser("ann") }
     let drain = await #expect(throws: ClientError.self) { try await client.drainMember(NodeID(1)) }
-    #expect(user?.outcome == .unknown && drain?.outcome == .unknown && server.writes == 2)
+    #expect(user?.outcome == .unknown && drain?.outcome == .unknown && server.writeCount == 2)
     try await client.drainMember(NodeID(1), ifUnknown: .sendAgain)
-    #expect(server.writes == 4)
+    #expect(server.writeCount == 4)
   }
 
   @Test("a list is retried, and tolerates what a newer server adds")
@@ -71,11 +71,11 @@ struct AdministrationTests {
 
   @Test("a lease's TTL is read without keys, from older servers too", arguments: [false, true])
   func timeToLive(isOlder: Bool) async throws {
-    let server = try await ScriptedServer.start { _, seen in
-      if isOlder, seen.line.contains("ttl_only") {
+    let server = try await ScriptedServer.start { _, request in
+      if isOlder, request.line.contains("ttl_only") {
         return .error(400, "bad_request", outcome: "not_applied", retryable: false)
       }
-      guard seen.line.hasPrefix("GET /v1/leases/7?") else {
+      guard request.line.hasPrefix("GET /v1/leases/7?") else {
         return .error(404, "lease_not_found", outcome: "not_applied", retryable: false)
       }
       let keys = isOlder ? #","keys":[{"key":"k"}],"more":true"# : ""
@@ -84,7 +84,8 @@ struct AdministrationTests {
     let client = KeyValueClient.of([server])
     let lease = try await client.leaseTimeToLive(LeaseID(7))
     #expect(lease == LeaseView(id: LeaseID(7), timeToLive: 5000, left: 1200, keys: []))
-    #expect(server.lines.map { $0.contains("?ttl_only&") } == (isOlder ? [true, false] : [true]))
+    #expect(
+      server.requestLines.map { $0.contains("?ttl_only&") } == (isOlder ? [true, false] : [true]))
     #expect(try await client.leaseTimeToLive(LeaseID(8)) == nil)
   }
 }

@@ -8,50 +8,51 @@ import Testing
 
 @Suite("One connection", .serialized, .realTime)
 struct ConnectionTests {
-  /// Where a request is sent from: on the loop it meets the pipeline at once, from elsewhere later.
-  enum Sender: CaseIterable { case loop, elsewhere }
+  /// A request sent on the event loop enters the pipeline immediately; one from another thread is
+  /// queued first.
+  enum SendingThread: CaseIterable { case loop, offLoop }
 
-  @Test("a request on a connection that is torn down is refused, and nobody waits for its reply")
+  @Test("a request on a closed connection fails instead of hanging")
   func tornDown() async throws {
-    for sender in Sender.allCases {
+    for sender in SendingThread.allCases {
       let server = try await ScriptedServer.start { _, _ in .ok("{}") }
       let connection = try await Connection.open(
         server.endpoint, on: MultiThreadedEventLoopGroup.singleton, timeout: .seconds(5)
       ).get()
       connection.close()
-      // One turn of the loop closes the channel, the next one takes its handlers away.
+      // One event-loop iteration closes the channel, and the next removes its handlers.
       for _ in 1...3 { try await connection.eventLoop.submit {}.get() }
       let failure = try await failure(of: connection, sender)
       guard case .notSent = failure else {
         Issue.record("sent from \(sender): \(failure.map { "\($0)" } ?? "no answer")")
         continue
       }
-      #expect(server.seen.isEmpty)
+      #expect(server.requests.isEmpty)
     }
   }
 
-  /// Why a request failed; nil when nothing came of it at all.
+  /// Sends a request and returns its error, or nil if it has not failed within two seconds.
   private func failure(
-    of connection: Connection, _ sender: Sender
-  ) async throws -> ExchangeFailure? {
-    let failure = FirstFailure()
+    of connection: Connection, _ sender: SendingThread
+  ) async throws -> ExchangeError? {
+    let failure = FirstErrorBox()
     let send = { @Sendable in
       connection.send(HTTPRequest(.get, "/v1/kv/k"), timeout: .milliseconds(50)).whenFailure {
-        failure.note($0)
+        failure.record($0)
       }
     }
     switch sender {
-    case .elsewhere: send()
+    case .offLoop: send()
     case .loop: connection.eventLoop.execute(send)
     }
     for _ in 1...100 where failure.value == nil { try await Task.sleep(for: .milliseconds(20)) }
     return failure.value
   }
 
-  private final class FirstFailure: Sendable {
-    private let noted = Mutex<ExchangeFailure?>(nil)
-    var value: ExchangeFailure? { noted.withLock { $0 } }
+  private final class FirstErrorBox: Sendable {
+    private let recorded = Mutex<ExchangeError?>(nil)
+    var value: ExchangeError? { recorded.withLock { $0 } }
 
-    func note(_ error: any Error) { noted.withLock { $0 = $0 ?? error as? ExchangeFailure } }
+    func record(_ error: any Error) { recorded.withLock { $0 = $0 ?? error as? ExchangeError } }
   }
 }

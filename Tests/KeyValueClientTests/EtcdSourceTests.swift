@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Another cluster, read over etcd's API", .serialized, .realTime)
 struct EtcdSourceTests {
-  @Test("a page of keys, whose numbers are text and whose zeros are missing")
+  @Test("a page is decoded with numbers as strings and zero fields omitted")
   func page() async throws {
     let server = try await ScriptedServer.start { _, _ in
       .ok(
@@ -16,14 +16,14 @@ struct EtcdSourceTests {
     }
     let page = try await EtcdSource(server.endpoint, deadline: .seconds(5))
       .page(from: [0], at: 0, limit: 2)
-    #expect(server.lines == ["POST /v3/kv/range"])
+    #expect(server.requestLines == ["POST /v3/kv/range"])
     #expect(page.revision == 9 && page.more)
     #expect(page.items.map(\.key) == [[97], [99]])
     #expect(page.items.map(\.value) == [[98], []])
     #expect(page.items.map(\.lease) == [7_587_848_943_239_472_644, 0])
   }
 
-  @Test("a lease that has ended has no time")
+  @Test("an expired lease has no TTL")
   func leases() async throws {
     let server = try await ScriptedServer.start { number, _ in
       .ok(number == 0 ? #"{"ID":"5","TTL":"3","grantedTTL":"10"}"# : #"{"ID":"5","TTL":"-1"}"#)
@@ -77,7 +77,7 @@ struct EtcdSourceTests {
     #expect(try await changes.next().revision == 11)
   }
 
-  @Test("changes in their order, until the watch is cancelled because they are not kept")
+  @Test("changes arrive in order until compaction cancels the watch")
   func changes() async throws {
     let lines = [
       #"{"result":{"header":{"revision":"9"},"created":true}}"#,
@@ -90,12 +90,12 @@ struct EtcdSourceTests {
       .raw("HTTP/1.1 200 OK\r\nContent-Length: \(text.utf8.count)\r\n\r\n\(text)")
     }
     let changes = try await EtcdSource(server.endpoint, deadline: .seconds(5)).changes(after: 9)
-    #expect(server.lines == ["POST /v3/watch"])
+    #expect(server.requestLines == ["POST /v3/watch"])
     #expect(try await changes.next().revision == 0)
-    let news = try await changes.next()
-    #expect(news.revision == 11 && news.changes.count == 2)
-    guard case .put(let item)? = news.changes.first, case .delete(let key)? = news.changes.last
-    else { return #expect(Bool(false), "\(news.changes)") }
+    let batch = try await changes.next()
+    #expect(batch.revision == 11 && batch.changes.count == 2)
+    guard case .put(let item)? = batch.changes.first, case .delete(let key)? = batch.changes.last
+    else { return #expect(Bool(false), "\(batch.changes)") }
     #expect(item.key == [97] && item.value == [98] && key == [99])
     #expect(
       await failure { () async throws(ClientError) in try await changes.next() }?.code == .compacted

@@ -3,7 +3,7 @@ import ClientProtocol
 @testable import KeyValueClient
 
 extension KeyValueClient {
-  /// A client of these servers whose waits are short enough for a test and whose attempts end soon.
+  /// A client for these servers, with short backoff delays and timeouts.
   static func of(
     _ servers: [ScriptedServer], deadline: Duration = .seconds(10),
     replyTimeout: Duration = .seconds(5)
@@ -15,8 +15,8 @@ extension KeyValueClient {
   }
 }
 
-/// What the scripted conversations are about.
-enum Sample {
+/// The key, value and response shared by the scripted tests.
+enum ClientFixtures {
   static let key = Array("k".utf8)[...]
   static let value = Array("v".utf8)[...]
   /// The reply to a get of `key`.

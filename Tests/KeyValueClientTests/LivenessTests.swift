@@ -7,12 +7,12 @@ import Testing
 
 @Suite("Probing whether a node is running", .serialized, .realTime)
 struct LivenessTests {
-  private func probe(_ endpoint: Endpoint, peer: Endpoint? = nil) async -> Liveness {
+  private func probe(_ endpoint: Endpoint, peer: Endpoint? = nil) async -> LivenessProbeResult {
     let configuration = ClientConfiguration(endpoints: [endpoint], deadline: .milliseconds(500))
     return await KeyValueClient(configuration).probe(endpoint, peer: peer)
   }
 
-  private func kind(_ liveness: Liveness) -> String {
+  private func kind(_ liveness: LivenessProbeResult) -> String {
     switch liveness {
     case .node: "node"
     case .alive: "alive"
@@ -24,11 +24,11 @@ struct LivenessTests {
   @Test(
     "whatever follows an accepted connection means alive",
     arguments: [
-      ScriptedServer.Act.error(401, "unauthenticated", outcome: "not_applied"), .ok("{}"),
+      ScriptedServer.Action.error(401, "unauthenticated", outcome: "not_applied"), .ok("{}"),
       .reply(502, "", headers: []), .raw("SSH-2.0-OpenSSH\r\n"), .rawThenReset(""), .hang,
     ], [false, true])
-  func alive(act: ScriptedServer.Act, usesTLS: Bool) async throws {
-    let server = try await ScriptedServer.start { _, _ in act }
+  func alive(action: ScriptedServer.Action, usesTLS: Bool) async throws {
+    let server = try await ScriptedServer.start { _, _ in action }
     var endpoint = server.endpoint
     endpoint.isSecure = usesTLS
     let liveness = await probe(endpoint)
@@ -50,12 +50,15 @@ struct LivenessTests {
   @Test("a failure on this machine is not absence")
   func localFailure() async throws {
     for code in [EMFILE, ENFILE, ENOBUFS, ENOMEM, EADDRNOTAVAIL, EPERM, EACCES] {
-      #expect(kind(Liveness(dialError: IOError(errnoCode: code, reason: ""))) == "unknown")
+      #expect(
+        kind(LivenessProbeResult(dialError: IOError(errnoCode: code, reason: ""))) == "unknown")
     }
     for code in [ETIMEDOUT, EHOSTUNREACH, ENETUNREACH] {
-      #expect(kind(Liveness(dialError: IOError(errnoCode: code, reason: ""))) == "absent")
+      #expect(
+        kind(LivenessProbeResult(dialError: IOError(errnoCode: code, reason: ""))) == "absent")
     }
-    #expect(kind(Liveness(dialError: ChannelError.connectTimeout(.seconds(1)))) == "absent")
+    #expect(
+      kind(LivenessProbeResult(dialError: ChannelError.connectTimeout(.seconds(1)))) == "absent")
 
     let server = try await ScriptedServer.start { _, _ in .hang }
     var endpoint = server.endpoint

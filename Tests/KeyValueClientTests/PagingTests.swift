@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Pages of a range", .serialized, .realTime)
 struct PagingTests {
-  @Test("the next page is asked for with the cursor of the one before, which has counted the range")
+  @Test("the next page is requested with the previous page's cursor")
   func cursor() async throws {
     let server = try await ScriptedServer.start { number, _ in
       let item = """
@@ -23,21 +23,21 @@ struct PagingTests {
       keys.append(String(decoding: item.key, as: UTF8.self))
     }
     #expect(keys == ["k0", "k1"])
-    let asked = server.seen.map(\.line)
-    #expect(asked.count == 2)
-    #expect(asked.last?.contains("prefix=k") == true)
-    #expect(asked.last?.contains("cursor=AbC_-") == true)
-    #expect(asked.last?.contains("start=") == false)
+    let requested = server.requests.map(\.line)
+    #expect(requested.count == 2)
+    #expect(requested.last?.contains("prefix=k") == true)
+    #expect(requested.last?.contains("cursor=AbC_-") == true)
+    #expect(requested.last?.contains("start=") == false)
   }
 
   @Test("a cursor outside of the range brings in no key from outside")
   func cursorOutside() {
     let key = { (text: String) in Array(text.utf8)[...] }
     let range = KeyRange(start: key("c"), end: .before(key("e")))
-    #expect(range.behind(key("a"), .ascending) == range)
-    #expect(range.behind(key("x"), .descending) == range)
-    #expect(range.behind(key("c"), .ascending) == KeyRange(start: key("c\0"), end: range.end))
-    #expect(KeyRange.key(key("c")).behind(key("a"), .ascending) == .key(key("c")))
-    #expect(KeyRange.key(key("c")).behind(key("x"), .descending) == .key(key("c")))
+    #expect(range.following(key("a"), .ascending) == range)
+    #expect(range.following(key("x"), .descending) == range)
+    #expect(range.following(key("c"), .ascending) == KeyRange(start: key("c\0"), end: range.end))
+    #expect(KeyRange.key(key("c")).following(key("a"), .ascending) == .key(key("c")))
+    #expect(KeyRange.key(key("c")).following(key("x"), .descending) == .key(key("c")))
   }
 }

@@ -11,11 +11,11 @@ struct RetryTests {
   func lostReply() async throws {
     let server = try await ScriptedServer.start { _, _ in .rawThenReset("") }
     let error = await failure { () throws(ClientError) in
-      try await KeyValueClient.of([server]).put(Sample.key, Sample.value)
+      try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value)
     }
     #expect(error?.outcome == .unknown)
     #expect(error?.code == .connectionLost)
-    #expect(server.writes == 1)
+    #expect(server.writeCount == 1)
   }
 
   @Test("pitfall 60: a transaction cut off in the middle of its reply is sent once")
@@ -24,12 +24,13 @@ struct RetryTests {
       .rawThenReset("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{\"succee")
     }
     let transaction = Transaction(
-      compare: [], success: [.put(Put(key: Sample.key, value: Sample.value))], failure: [])
+      compare: [], success: [.put(Put(key: ClientFixtures.key, value: ClientFixtures.value))],
+      failure: [])
     let error = await failure { () throws(ClientError) in
       try await KeyValueClient.of([server]).transact(transaction)
     }
     #expect(error?.outcome == .unknown)
-    #expect(server.writes == 1)
+    #expect(server.writeCount == 1)
   }
 
   @Test("a put that its caller made idempotent is sent again after a lost reply")
@@ -37,22 +38,22 @@ struct RetryTests {
     let server = try await ScriptedServer.start { number, _ in
       number == 0 ? .rawThenReset("HTTP/1.1 200 OK\r\n") : .ok(#"{"revision":7}"#)
     }
-    let answer = try await KeyValueClient.of([server]).put(
-      Sample.key, Sample.value, ifUnknown: .sendAgain)
-    #expect(answer.revision == Revision(7))
-    #expect(server.seen.count == 2)
+    let response = try await KeyValueClient.of([server]).put(
+      ClientFixtures.key, ClientFixtures.value, ifUnknown: .sendAgain)
+    #expect(response.revision == Revision(7))
+    #expect(server.requests.count == 2)
   }
 
-  @Test("a put that its caller made idempotent is sent again when the server does not know either")
-  func serverDoesNotKnow() async throws {
+  @Test("an idempotent put is retried when the server reports an unknown outcome")
+  func serverReportsUnknown() async throws {
     let server = try await ScriptedServer.start { number, _ in
       number == 0
         ? .error(502, "connection_lost", outcome: "unknown", retryable: false)
         : .ok(#"{"revision":7}"#)
     }
-    let answer = try await KeyValueClient.of([server]).put(
-      Sample.key, Sample.value, ifUnknown: .sendAgain)
-    #expect(answer.revision == Revision(7))
+    let response = try await KeyValueClient.of([server]).put(
+      ClientFixtures.key, ClientFixtures.value, ifUnknown: .sendAgain)
+    #expect(response.revision == Revision(7))
   }
 
   @Test("a put that was answered not_applied is sent again")
@@ -61,8 +62,9 @@ struct RetryTests {
       number < 3 ? .error(503, "no_quorum", outcome: "not_applied") : .ok(#"{"revision":7}"#)
     }
     #expect(
-      try await KeyValueClient.of([server]).put(Sample.key, Sample.value).revision == Revision(7))
-    #expect(server.seen.count == 4)
+      try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value).revision
+        == Revision(7))
+    #expect(server.requests.count == 4)
   }
 
   @Test("a refusal that is not retryable is final")
@@ -71,11 +73,11 @@ struct RetryTests {
       .error(413, "too_large", outcome: "not_applied", retryable: false)
     }
     let error = await failure { () throws(ClientError) in
-      try await KeyValueClient.of([server]).put(Sample.key, Sample.value)
+      try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value)
     }
     #expect(error?.code == .tooLarge)
     #expect(error?.outcome == .notApplied)
-    #expect(server.seen.count == 1)
+    #expect(server.requests.count == 1)
   }
 
   @Test("once an attempt was unknown, a later refusal does not make the write not applied")
@@ -86,16 +88,17 @@ struct RetryTests {
         : .error(413, "too_large", outcome: "not_applied", retryable: false)
     }
     let error = await failure { () throws(ClientError) in
-      try await KeyValueClient.of([server]).put(Sample.key, Sample.value, ifUnknown: .sendAgain)
+      try await KeyValueClient.of([server]).put(
+        ClientFixtures.key, ClientFixtures.value, ifUnknown: .sendAgain)
     }
     #expect(error?.code == .tooLarge)
     #expect(error?.outcome == .unknown)
   }
 
   @Test(
-    "a read is asked again after every kind of broken reply",
+    "a read is retried after every kind of broken reply",
     arguments: [
-      ScriptedServer.Act.rawThenReset(""),
+      ScriptedServer.Action.rawThenReset(""),
       .rawThenReset("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n{"),
       .raw("SSH-2.0-OpenSSH_9.2\r\n\r\n"),
       .raw("HTTP/1.1 200 OK\r\nContent-Length: zwölf\r\n\r\n"),
@@ -108,22 +111,23 @@ struct RetryTests {
       .error(500, "internal_error", outcome: "unknown"),
       .error(504, "timeout", outcome: "unknown"),
     ])
-  func brokenRead(act: ScriptedServer.Act) async throws {
-    let server = try await ScriptedServer.start { number, _ in number == 0 ? act : .ok(Sample.found)
+  func brokenRead(action: ScriptedServer.Action) async throws {
+    let server = try await ScriptedServer.start { number, _ in
+      number == 0 ? action : .ok(ClientFixtures.found)
     }
-    let item = try await KeyValueClient.of([server]).get(Sample.key)
-    #expect(item?.value == Sample.value)
-    #expect(server.seen.count == 2)
+    let item = try await KeyValueClient.of([server]).get(ClientFixtures.key)
+    #expect(item?.value == ClientFixtures.value)
+    #expect(server.requests.count == 2)
   }
 
   @Test("a put that succeeded with a reply nobody can read is unknown, and sent once")
   func unreadableSuccess() async throws {
     let server = try await ScriptedServer.start { _, _ in .ok(#"{"revi"#) }
     let error = await failure { () throws(ClientError) in
-      try await KeyValueClient.of([server]).put(Sample.key, Sample.value)
+      try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value)
     }
     #expect(error?.outcome == .unknown)
-    #expect(server.writes == 1)
+    #expect(server.writeCount == 1)
   }
 
   @Test("a reply above the limit is cut off, not collected")
@@ -131,9 +135,9 @@ struct RetryTests {
     let server = try await ScriptedServer.start { _, _ in .huge(bytes: Limits.replyBytes + 1 << 20)
     }
     let error = await failure { () throws(ClientError) in
-      try await KeyValueClient.of([server]).get(Sample.key)
+      try await KeyValueClient.of([server]).get(ClientFixtures.key)
     }
     #expect(error?.code == .tooLarge)
-    #expect(server.seen.count == 1)
+    #expect(server.requests.count == 1)
   }
 }

@@ -4,26 +4,26 @@ import Synchronization
 
 @testable import KeyValueClient
 
-/// A server that does with each request what its script says: raw bytes, so that it can break HTTP
-/// in every way.
+/// A mock HTTP server whose responses come from a closure. It writes raw bytes, so tests can
+/// violate HTTP in any way.
 final class ScriptedServer: Sendable {
-  enum Act: Sendable {
-    /// These bytes as they are.
+  enum Action: Sendable {
+    /// Sends the bytes verbatim.
     case raw(String)
-    /// These bytes, then the connection is reset.
+    /// Sends the bytes, then resets the connection.
     case rawThenReset(String)
-    /// A whole reply with `Content-Length`.
+    /// Sends a complete response with `Content-Length`.
     case reply(Int, String, headers: [String])
-    /// Nothing, ever.
+    /// Never responds.
     case hang
-    /// A head that promises `bytes` of body, and that many bytes.
+    /// Sends a response with a filler body of `bytes` bytes.
     case huge(bytes: Int)
 
-    static func ok(_ body: String) -> Act { .reply(200, body, headers: []) }
+    static func ok(_ body: String) -> Action { .reply(200, body, headers: []) }
     static func error(
       _ status: Int, _ code: String, outcome: String, retryable: Bool = true,
       leader: Endpoint? = nil, headers: [String] = []
-    ) -> Act {
+    ) -> Action {
       let hint = leader.map { #"{"id":1,"client":"\#($0)"}"# } ?? "null"
       let body = """
         {"error":{"code":"\(code)","message":"scripted","outcome":"\(outcome)",\
@@ -33,51 +33,52 @@ final class ScriptedServer: Sendable {
     }
   }
 
-  struct Seen: Sendable {
-    /// `METHOD target`.
+  struct ReceivedRequest: Sendable {
+    /// The request line without the HTTP version: `METHOD target`.
     let line: String
     let text: String
     let connection: Int
   }
 
   private struct State {
-    var seen: [Seen] = []
+    var requests: [ReceivedRequest] = []
     var connections = 0
   }
   private let state = Mutex(State())
-  private let script: @Sendable (Int, Seen) -> Act
+  private let script: @Sendable (Int, ReceivedRequest) -> Action
   private let channel = Mutex<(any Channel)?>(nil)
   let endpoint: Endpoint
 
-  /// - Parameter script: gets the number of the request, from 0, and the request.
+  /// - Parameter script: Maps a request and its zero-based number to an action.
   static func start(
-    _ script: @escaping @Sendable (Int, Seen) -> Act
+    _ script: @escaping @Sendable (Int, ReceivedRequest) -> Action
   ) async throws -> ScriptedServer {
-    let holder = Holder()
+    let box = ScriptedServerBox()
     let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .serverChannelOption(ChannelOptions.socketOption(.so_reuseaddr), value: 1)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          try channel.pipeline.syncOperations.addHandler(ScriptHandler(holder))
+          try channel.pipeline.syncOperations.addHandler(ScriptedServerHandler(box))
         }
       }
       .bind(host: "127.0.0.1", port: 0).get()
     let port = UInt16(channel.localAddress?.port ?? 0)
     let server = ScriptedServer(Endpoint(host: "127.0.0.1", port: port), script)
     server.channel.withLock { $0 = channel }
-    holder.server.withLock { $0 = server }
+    box.server.withLock { $0 = server }
     return server
   }
 
-  private init(_ endpoint: Endpoint, _ script: @escaping @Sendable (Int, Seen) -> Act) {
+  private init(_ endpoint: Endpoint, _ script: @escaping @Sendable (Int, ReceivedRequest) -> Action)
+  {
     self.endpoint = endpoint
     self.script = script
   }
 
-  var seen: [Seen] { state.withLock(\.seen) }
-  var lines: [String] { seen.map(\.line) }
-  /// Requests that would change something.
-  var writes: Int { lines.count { !$0.hasPrefix("GET") } }
+  var requests: [ReceivedRequest] { state.withLock(\.requests) }
+  var requestLines: [String] { requests.map(\.line) }
+  /// The number of requests other than GET.
+  var writeCount: Int { requestLines.count { !$0.hasPrefix("GET") } }
 
   func stop() async throws {
     guard let channel = channel.withLock({ $0 }) else { return }
@@ -91,19 +92,19 @@ final class ScriptedServer: Sendable {
     }
   }
 
-  func act(on text: String, connection: Int) -> Act {
+  func action(on text: String, connection: Int) -> Action {
     let words = text.prefix { !$0.isNewline }.split(separator: " ")
-    let seen = Seen(
+    let request = ReceivedRequest(
       line: words.prefix(2).joined(separator: " "), text: text, connection: connection)
     let number = state.withLock { state in
-      state.seen.append(seen)
-      return state.seen.count - 1
+      state.requests.append(request)
+      return state.requests.count - 1
     }
-    return script(number, seen)
+    return script(number, request)
   }
 }
 
-/// The server of a handler, known once its port is.
-final class Holder: Sendable {
+/// Gives handlers access to their server, which can be created only after the port is bound.
+final class ScriptedServerBox: Sendable {
   let server = Mutex<ScriptedServer?>(nil)
 }

@@ -20,18 +20,20 @@ private func bytes(_ text: String) -> Bytes { Array(text.utf8)[...] }
 
 @Suite("The client and the server understand each other", .serialized, .realTime)
 struct ServerContractTests {
-  @Test("what is put is what is got, whatever the bytes")
+  @Test("arbitrary bytes round-trip through put and get")
   func anyBytes() async throws {
     let client = client(try await ServedStore.start())
-    var dice = Dice(seed: 7)
+    var random = SeededRandom(seed: 7)
     for _ in 0..<200 {
-      let key = (0...Int(dice.below(20))).map { _ in UInt8(truncatingIfNeeded: dice.next()) }[...]
-      let value = (0..<Int(dice.below(50))).map { _ in UInt8(truncatingIfNeeded: dice.next()) }[...]
-      let answer = try await client.put(key, value)
+      let key = (0...Int(random.below(20))).map { _ in UInt8(truncatingIfNeeded: random.next()) }[
+        ...]
+      let value = (0..<Int(random.below(50))).map { _ in UInt8(truncatingIfNeeded: random.next()) }[
+        ...]
+      let response = try await client.put(key, value)
       let found = try await client.get(key)
       #expect(found?.key == key)
       #expect(found?.value == value)
-      #expect(found?.modRevision == answer.revision)
+      #expect(found?.modRevision == response.revision)
     }
   }
 
@@ -41,7 +43,7 @@ struct ServerContractTests {
     #expect(try await client.get(bytes("nobody")) == nil)
   }
 
-  @Test("who stands for the election a/b does not lead a")
+  @Test("a candidate in election a/b is not the leader of election a")
   func leader() async throws {
     let client = client(try await ServedStore.start())
     try await client.put("a/b/1", "other")
@@ -52,7 +54,7 @@ struct ServerContractTests {
   }
 
   @Test("the past is read by revision")
-  func past() async throws {
+  func historicalRead() async throws {
     let client = client(try await ServedStore.start())
     let first = try await client.put(bytes("k"), bytes("old"))
     let second = try await client.put(bytes("k"), bytes("new"), wantsPrevious: true)
@@ -88,15 +90,15 @@ struct ServerContractTests {
       try await client.transact(Transaction(compare: [], success: steps, failure: []))
     }
     try await client.put(bytes("q"), bytes("outside"))
-    var seen: [String] = []
+    var listed: [String] = []
     let query = RangeQuery(range: .prefix(bytes("p/")), order: order, limit: limit)
     for try await item in client.range(query) {
       // A write between the pages is not seen.
-      if seen.isEmpty { try await client.put(bytes("p/10000x"), bytes("late")) }
-      seen.append(String(decoding: item.key, as: UTF8.self))
+      if listed.isEmpty { try await client.put(bytes("p/10000x"), bytes("late")) }
+      listed.append(String(decoding: item.key, as: UTF8.self))
     }
     let all = order == .ascending ? keys : keys.reversed()
-    #expect(seen == Array(all.prefix(Int(limit ?? .max))))
+    #expect(listed == Array(all.prefix(Int(limit ?? .max))))
   }
 
   @Test("counts and keys alone come without values")
@@ -120,7 +122,7 @@ struct ServerContractTests {
     #expect(try await client.delete(.all).count == 0)
   }
 
-  @Test("a transaction goes there and its results come back, nested ones too")
+  @Test("transactions and their results round-trip, including nested ones")
   func transaction() async throws {
     let client = client(try await ServedStore.start())
     try await client.put([0xff, 0x00], bytes("binary"))
@@ -138,18 +140,18 @@ struct ServerContractTests {
         .transaction(inner),
         .delete(Delete(range: .prefix(bytes("zz")))),
       ], failure: [.delete(Delete(range: .all))])
-    let answer = try await client.transact(transaction)
-    #expect(answer.result.succeeded)
-    #expect(answer.result.steps.count == 3)
-    #expect(answer.result.steps.first == .put(previous: nil))
-    guard case .transaction(let nested) = answer.result.steps[1],
+    let response = try await client.transact(transaction)
+    #expect(response.result.succeeded)
+    #expect(response.result.steps.count == 3)
+    #expect(response.result.steps.first == .put(previous: nil))
+    guard case .transaction(let nested) = response.result.steps[1],
       case .range(let page)? = nested.steps.first
     else {
-      Issue.record("no nested result in \(answer)")
+      Issue.record("no nested result in \(response)")
       return
     }
     #expect(page.items.first?.value == bytes("binary"))
-    #expect(answer.result.steps[2] == .deleted(count: 0, previous: []))
+    #expect(response.result.steps[2] == .deleted(count: 0, previous: []))
   }
 
   @Test("compaction, status, transfer and snapshot are understood")
@@ -167,10 +169,10 @@ struct ServerContractTests {
     #expect(try await client.transferLeadership(to: NodeID(3)) == NodeID(3))
     #expect(try await client.transferLeadership(to: nil) == NodeID(2))
     #expect(try await client.takeSnapshot().bytes == 4096)
-    #expect(try await client.longestRecord() == (4 << 10, 1536 << 10))
+    #expect(try await client.recordSizeLimits() == (4 << 10, 1536 << 10))
   }
 
-  @Test("a node's own word and the members are understood, and each change is asked for")
+  @Test("node info, the member list and membership changes round-trip")
   func membership() async throws {
     let store = try await ServedStore.start()
     let client = client(store)
@@ -183,10 +185,10 @@ struct ServerContractTests {
     #expect(membership[NodeID(1)]?.lag == 0)
     #expect(membership.leader == NodeID(1))
     #expect(!membership.isJoint && membership.isCommitted)
-    for aim in [MemberAim.voter, .learner, .replacement(of: NodeID(9))] {
-      let answer = try await client.addMember(
-        node, peerAddress: "a:1", clientAddress: "a:2", as: aim)
-      #expect(answer == membership)
+    for role in [MemberTargetRole.voter, .learner, .replacement(of: NodeID(9))] {
+      let response = try await client.addMember(
+        node, peerAddress: "a:1", clientAddress: "a:2", as: role)
+      #expect(response == membership)
     }
     #expect(try await client.promoteMember(NodeID(2)) == membership)
     #expect(try await client.demoteMember(NodeID(2)) == membership)

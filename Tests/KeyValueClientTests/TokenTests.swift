@@ -18,8 +18,8 @@ struct TokenTests {
     with client: KeyValueClient, until header: String, at server: ScriptedServer
   ) async throws {
     for _ in 0..<1000 {
-      #expect(try await client.get(Sample.key) != nil)
-      if server.seen.last?.text.contains(header) == true { return }
+      #expect(try await client.get(ClientFixtures.key) != nil)
+      if server.requests.last?.text.contains(header) == true { return }
       try await Task.sleep(for: .milliseconds(20))
     }
     Issue.record("no request had \(header)")
@@ -28,17 +28,17 @@ struct TokenTests {
   @Test("changes to a token, and logs in again when that is rejected")
   func token() async throws {
     let valid = Atomic(1)
-    let server = try await ScriptedServer.start { _, seen in
+    let server = try await ScriptedServer.start { _, request in
       let token = "t\(valid.load(ordering: .relaxed))"
-      if seen.line.hasPrefix("POST /v1/login") { return .ok(#"{"token":"\#(token)"}"#) }
-      return [Self.password.authorization, "Bearer " + token].contains { seen.text.contains($0) }
-        ? .ok(Sample.found) : .error(401, "unauthenticated", outcome: "not_applied")
+      if request.line.hasPrefix("POST /v1/login") { return .ok(#"{"token":"\#(token)"}"#) }
+      return [Self.password.authorization, "Bearer " + token].contains { request.text.contains($0) }
+        ? .ok(ClientFixtures.found) : .error(401, "unauthenticated", outcome: "not_applied")
     }
     let client = client(of: server)
     try await read(with: client, until: "Bearer t1", at: server)
     valid.store(2, ordering: .relaxed)
     try await read(with: client, until: "Bearer t2", at: server)
-    #expect(server.writes == 2)
+    #expect(server.writeCount == 2)
   }
 
   @Test("does not log in for a single command, nor repeat a failed login at once")

@@ -5,8 +5,9 @@ import Testing
 
 @testable import KeyValueClient
 
-/// A watch that says these lines and ends. A reset could overtake them.
-private func says(_ lines: String...) -> ScriptedServer.Act {
+/// A watch response that sends these lines and ends cleanly. A TCP reset could discard them before
+/// the client reads them.
+private func watchResponse(_ lines: String...) -> ScriptedServer.Action {
   let text = lines.map { $0 + "\n" }.joined()
   let size = String(text.utf8.count, radix: 16)
   return .raw(
@@ -24,44 +25,46 @@ private func put(_ key: String, at revision: Int, more: Bool = false) -> String 
   "Watches: every change once, whole, in order, whatever happens to the connection", .serialized,
   .realTime)
 struct WatchTests {
-  @Test("a watch that breaks goes on behind what it has heard, at the next node")
+  @Test("a broken watch resumes on the next node after the last received revision")
   func resumes() async throws {
     let first = try await ScriptedServer.start { _, _ in
-      says(#"{"revision":4,"watching":true}"#, put("a", at: 5), #"{"revision":8,"progress":true}"#)
+      watchResponse(
+        #"{"revision":4,"watching":true}"#, put("a", at: 5), #"{"revision":8,"progress":true}"#)
     }
     let second = try await ScriptedServer.start { number, _ in
       number == 0
-        ? says(#"{"revision":8,"watching":true}"#, put("b", at: 9))
-        : says(#"{"revision":9,"watching":true}"#, put("c", at: 11))
+        ? watchResponse(#"{"revision":8,"watching":true}"#, put("b", at: 9))
+        : watchResponse(#"{"revision":9,"watching":true}"#, put("c", at: 11))
     }
-    var heard: [String] = []
+    var received: [String] = []
     for try await change in KeyValueClient.of([first, second]).watch(.prefix("x/")) {
-      heard += change.events.map { "\(change.revision.number) \($0.keyText)" }
-      // The first node is asked again with the same words every time.
-      if heard.count == 3 { break }
+      received += change.events.map { "\(change.revision.number) \($0.keyText)" }
+      // The first node replays the same response on every reconnect, so stop here.
+      if received.count == 3 { break }
     }
-    #expect(heard.prefix(2) == ["5 a", "9 b"])
-    #expect(first.lines.first == "GET /v1/watch?prefix=x%2F&progress_ms=2000")
-    #expect(second.lines.first == "GET /v1/watch?prefix=x%2F&from_revision=9&progress_ms=2000")
-    #expect(first.lines[1].contains("from_revision=10"))
+    #expect(received.prefix(2) == ["5 a", "9 b"])
+    #expect(first.requestLines.first == "GET /v1/watch?prefix=x%2F&progress_ms=2000")
+    #expect(
+      second.requestLines.first == "GET /v1/watch?prefix=x%2F&from_revision=9&progress_ms=2000")
+    #expect(first.requestLines[1].contains("from_revision=10"))
   }
 
-  @Test("a revision that comes in several lines is handed out once it is whole")
-  func whole() async throws {
+  @Test("a fragmented revision is delivered only when complete")
+  func fragmentedRevision() async throws {
     let server = try await ScriptedServer.start { number, _ in
       number == 0
-        ? says(#"{"revision":4,"watching":true}"#, put("lost", at: 5, more: true))
-        : says(
+        ? watchResponse(#"{"revision":4,"watching":true}"#, put("lost", at: 5, more: true))
+        : watchResponse(
           #"{"revision":4,"watching":true}"#, put("a", at: 5, more: true),
           put("b", at: 5, more: true), put("c", at: 5))
     }
     let client = KeyValueClient.of([server])
     let change = try await client.watch(.all).first { _ in true }
     #expect(change?.events.map(\.keyText) == ["a", "b", "c"])
-    #expect(server.lines.last?.contains("from_revision=5") == true)
+    #expect(server.requestLines.last?.contains("from_revision=5") == true)
   }
 
-  @Test("a watch whose past was compacted says so, and is not begun elsewhere")
+  @Test("a watch from a compacted revision fails without a retry")
   func compacted() async throws {
     let server = try await ScriptedServer.start { _, _ in
       .error(410, "compacted", outcome: "not_applied", retryable: false)
@@ -71,17 +74,17 @@ struct WatchTests {
       return try await changes.next()
     }
     #expect(error?.code == .compacted)
-    #expect(server.seen.count == 1)
+    #expect(server.requests.count == 1)
   }
 
-  @Test("a mirror that was away for too long reads everything anew")
+  @Test("a mirror reloads all keys if its revision was compacted")
   func mirror() async throws {
-    let page = #"{"items":[\#(Sample.found)],"count":1,"more":false,"revision":R}"#
-    let server = try await ScriptedServer.start { number, seen in
-      if seen.line.hasPrefix("GET /v1/watch") {
+    let page = #"{"items":[\#(ClientFixtures.found)],"count":1,"more":false,"revision":R}"#
+    let server = try await ScriptedServer.start { number, request in
+      if request.line.hasPrefix("GET /v1/watch") {
         return number < 4
           ? .error(410, "compacted", outcome: "not_applied", retryable: false)
-          : says(#"{"revision":9,"watching":true}"#, put("z", at: 10))
+          : watchResponse(#"{"revision":9,"watching":true}"#, put("z", at: 10))
       }
       return .ok(page.replacing("R}", with: number < 3 ? "5}" : "9}"))
     }
@@ -98,7 +101,7 @@ struct WatchTests {
   func outage() async throws {
     let reports = Mutex<[ClientError?]>([])
     let server = try await ScriptedServer.start { _, _ in
-      says(
+      watchResponse(
         #"{"revision":4,"watching":true}"#,
         reports.withLock(\.isEmpty) ? "no JSON" : put("a", at: 5))
     }
@@ -115,9 +118,9 @@ struct WatchTests {
     let rejected = AttemptFailure(.tlsRejected("expired"), at: endpoint)
     let down = AttemptFailure(.notSent("refused"), at: endpoint)
     let leaderless = AttemptFailure(
-      ended: ClientError(.noQuorum, "", outcome: .notApplied, retryable: true))
+      streamError: ClientError(.noQuorum, "", outcome: .notApplied, retryable: true))
     func givesUp(_ failures: [AttemptFailure]) -> Bool {
-      var outage = Outage(ClientConfiguration(deadline: .seconds(1)))
+      var outage = OutageTracker(ClientConfiguration(deadline: .seconds(1)))
       return (0..<60).contains {
         outage.record(failures[$0 % failures.count], at: start + .seconds($0))
       }
@@ -135,7 +138,7 @@ struct WatchTests {
       for try await _ in client.watch(.all) {}
       return true
     }
-    while server.seen.isEmpty { await Task.yield() }
+    while server.requests.isEmpty { await Task.yield() }
     watching.cancel()
     #expect(try await watching.value)
   }

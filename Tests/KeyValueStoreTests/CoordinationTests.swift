@@ -7,9 +7,9 @@ import Testing
 
 @testable import KeyValueStore
 
-@Suite("Leases, locks, names and numbers in the state")
+@Suite("Leases, locks, idempotency keys and counters")
 struct CoordinationTests {
-  private func raised() -> Store {
+  private func makeStore() -> Store {
     var store = Store()
     _ = store.apply(
       Entry(
@@ -26,7 +26,7 @@ struct CoordinationTests {
 
   private func grant(_ store: inout Store, _ timeToLive: UInt64 = 10_000) throws -> LeaseID {
     let outcome = apply(&store, Command(.lease(.grant(id: nil, timeToLive: timeToLive))))
-    guard case .lease(let lease) = outcome else { throw StoreRefusal.malformed }
+    guard case .lease(let lease) = outcome else { throw StoreRejection.malformed }
     return lease.id
   }
 
@@ -34,7 +34,7 @@ struct CoordinationTests {
     Command(.put(Put(key: bytes(key), value: bytes(value), lease: lease)))
   }
 
-  @Test("on the first level none of it exists, and any lease may stand at a key")
+  @Test("level 1 rejects lease commands and does not validate a key's lease")
   func firstLevel() {
     var store = Store()
     #expect(apply(&store, Command(.lease(.renew([])))) == .refused(.malformed))
@@ -43,7 +43,7 @@ struct CoordinationTests {
 
   @Test("a put with a lease that nobody granted is refused, alone and in a transaction")
   func unknownLease() {
-    var store = raised()
+    var store = makeStore()
     let unknown = CommandResult.Outcome.refused(.leaseNotFound(LeaseID(5)))
     #expect(apply(&store, put("k", lease: LeaseID(5))) == unknown)
     let step = Transaction.Step.put(Put(key: bytes("k"), value: [], lease: LeaseID(5)))
@@ -52,9 +52,9 @@ struct CoordinationTests {
     #expect(store.statistics.keys == 0)
   }
 
-  @Test("the end of a lease deletes the keys that it has then, in one revision")
-  func endsTogether() throws {
-    var store = raised()
+  @Test("revoking a lease deletes its current keys in one revision")
+  func revokeDeletesKeys() throws {
+    var store = makeStore()
     let (one, other) = (try grant(&store), try grant(&store))
     for key in ["a", "b", "c", "d"] { _ = apply(&store, put(key, lease: one)) }
     _ = apply(&store, put("b"))
@@ -66,9 +66,9 @@ struct CoordinationTests {
     #expect(store.checkInvariants())
   }
 
-  @Test("an end that the leader saw is void when the lease was renewed before it in the log")
-  func lateEnd() throws {
-    var store = raised()
+  @Test("an expiry is ignored if a renewal precedes it in the log")
+  func renewalBeforeExpiry() throws {
+    var store = makeStore()
     let lease = try grant(&store, 1000)
     _ = apply(&store, put("k", lease: lease))
     _ = apply(&store, Command(.lease(.pass(clock: 1400, ended: []))))
@@ -81,7 +81,7 @@ struct CoordinationTests {
 
   @Test("a write under a lock is refused once another holds it")
   func fencing() throws {
-    var store = raised()
+    var store = makeStore()
     let leases = [try grant(&store), try grant(&store)]
     for lease in leases { _ = apply(&store, put("job/\(lease.number)", lease: lease)) }
     let tokens = try store.read(RangeQuery(range: .prefix(bytes("job/")))).items.map(
@@ -98,9 +98,9 @@ struct CoordinationTests {
     #expect(write(tokens[1]) == .put(previous: nil))
   }
 
-  @Test("those who stand at the lock a/b do not stand at the lock a")
-  func locksInLocks() throws {
-    var store = raised()
+  @Test("waiters for lock a/b are not waiters for lock a")
+  func nestedLockNames() throws {
+    var store = makeStore()
     let leases = [try grant(&store), try grant(&store)]
     _ = apply(&store, put("a/b/1", lease: leases[0]))
     _ = apply(&store, put("a/2", lease: leases[1]))
@@ -111,40 +111,40 @@ struct CoordinationTests {
     #expect(apply(&store, command) == .refused(.lockLost))
   }
 
-  @Test("what a leader said in vain to be over is over for the next one by the log's clock")
-  func calledInVain() throws {
-    var store = raised()
+  @Test("an uncommitted expiry does not affect when the next leader expires the lease")
+  func uncommittedExpiry() throws {
+    var store = makeStore()
     let lease = try grant(&store, 1000)
     #expect(store.leasesDue(at: 1200).isEmpty)
-    // It was cut off, and its clock went on alone.
+    // A partitioned leader's clock advances without being replicated.
     #expect(store.leasesDue(at: 5000) == [lease])
     #expect(store.leasesDue(at: 1200).isEmpty)
     #expect(store.leasesDue(at: 1400) == [lease])
-    // What every node is told of the clock takes no lease out of sight.
+    // Advancing the replicated clock must not hide a lease that is due.
     _ = apply(&store, Command(.lease(.pass(clock: 9000, ended: []))))
     #expect(store.leasesDue(at: 9050) == [lease])
   }
 
-  @Test("no lease comes behind the largest number")
+  @Test("listing leases after the maximum ID returns none")
   func lastLease() throws {
-    var store = raised()
+    var store = makeStore()
     _ = try grant(&store)
     #expect(store.leases(after: LeaseID(.max)).leases.isEmpty)
     #expect(store.leases(after: nil).leases.count == 1)
   }
 
-  @Test("keys that are named come as they are named, at one revision")
-  func namedKeys() throws {
-    var store = raised()
+  @Test("a multi-key read returns keys in request order at one revision")
+  func multiKeyRead() throws {
+    var store = makeStore()
     for key in ["a", "b", "c"] { _ = apply(&store, put(key, "v")) }
     let found = try store.read(["c", "x", "a"].map(bytes))
     #expect(found.items.map(\.key) == ["c", "a"].map(bytes))
     #expect(found.readRevision == store.revision && found.count == 2)
   }
 
-  @Test("a named write whose condition fails is known as not done; its repetition hears the same")
+  @Test("a failed conditional write counts as not applied; a retry gets the same result")
   func failedCondition() {
-    var store = raised()
+    var store = makeStore()
     let range = KeyRange.key(bytes("k"))
     var write = Command(
       .transaction(
@@ -152,18 +152,18 @@ struct CoordinationTests {
           compare: [Comparison(range: range, relation: .notEqual, target: .version(0))],
           success: [.put(Put(key: bytes("k"), value: []))],
           failure: [.range(RangeQuery(range: range))])))
-    write.key = OperationKey(name: bytes("op"), fingerprint: 1)
+    write.key = IdempotencyKey(name: bytes("op"), fingerprint: 1)
     let first = apply(&store, write)
     #expect(store.fate(of: bytes("op"), sentAgo: 0) == .notApplied)
     _ = apply(&store, put("k"))
     #expect(apply(&store, write) == first)
   }
 
-  @Test("a named write is done once; another one under its name is refused")
-  func once() {
-    var store = raised()
-    var add = Command(.add(Addition(key: bytes("n"), amount: 5)))
-    add.key = OperationKey(name: bytes("op-1"), fingerprint: 1)
+  @Test("an idempotent write applies once; reusing its key for another is rejected")
+  func idempotentWrite() {
+    var store = makeStore()
+    var add = Command(.add(Increment(key: bytes("n"), amount: 5)))
+    add.key = IdempotencyKey(name: bytes("op-1"), fingerprint: 1)
     #expect(apply(&store, add) == .added(5))
     #expect(apply(&store, add) == .added(5))
     add.key?.fingerprint = 2
@@ -173,34 +173,34 @@ struct CoordinationTests {
     #expect(store.fate(of: bytes("op-2"), sentAgo: 3_600_000) == .forgotten)
   }
 
-  @Test("what was settled as not done is not done when its copy comes late")
+  @Test("a write that arrives after being settled as not applied is rejected")
   func settled() {
-    var store = raised()
+    var store = makeStore()
     var late = put("k")
-    late.key = OperationKey(name: bytes("op"), fingerprint: 1)
+    late.key = IdempotencyKey(name: bytes("op"), fingerprint: 1)
     #expect(apply(&store, Command(.settle(bytes("op"), sentAgo: 10))) == .settled(.notApplied))
     #expect(apply(&store, late) == .refused(.settled))
     #expect(store.statistics.keys == 0)
   }
 
   @Test(
-    "settling keeps to the bound on names, so that the state's snapshot can be read", .optimized)
+    "settling respects the idempotency table limit, so the snapshot stays readable", .optimized)
   func settledTooMany() throws {
-    var store = raised()
+    var store = makeStore()
     let padding = String(repeating: "x", count: 240)
-    let refused = (100_000..<300_000).count { number in
+    let rejected = (100_000..<300_000).count { number in
       apply(&store, Command(.settle(bytes("\(number)\(padding)"), sentAgo: 1)), time: 1)
         != .settled(.notApplied)
     }
-    #expect(refused > 0 && refused < 50_000)
+    #expect(rejected > 0 && rejected < 50_000)
     #expect(try store.restored().stateHash == store.stateHash)
   }
 
-  @Test("names are forgotten after ten minutes, not before")
-  func forgotten() {
-    var store = raised()
+  @Test("idempotency keys expire after ten minutes, not before")
+  func keyExpiry() {
+    var store = makeStore()
     var write = put("k")
-    write.key = OperationKey(name: bytes("op"), fingerprint: 1)
+    write.key = IdempotencyKey(name: bytes("op"), fingerprint: 1)
     _ = apply(&store, write, time: 1000)
     for second in 2...601 as ClosedRange<UInt64> { store.idle(1, time: second * 1000) }
     #expect(store.fate(of: bytes("op"), sentAgo: 0) != .unknown)
@@ -208,42 +208,43 @@ struct CoordinationTests {
     #expect(store.fate(of: bytes("op"), sentAgo: 0) == .unknown)
   }
 
-  @Test("a leader with a wrong date makes nobody forget what was done")
+  @Test("a jump in the leader's clock does not expire idempotency keys")
   func wrongDate() {
-    var store = raised()
-    var add = Command(.add(Addition(key: bytes("n"), amount: 5)))
-    add.key = OperationKey(name: bytes("op"), fingerprint: 1)
+    var store = makeStore()
+    var add = Command(.add(Increment(key: bytes("n"), amount: 5)))
+    add.key = IdempotencyKey(name: bytes("op"), fingerprint: 1)
     #expect(apply(&store, add, time: 1000) == .added(5))
     store.idle(3, time: 400 * 86_400_000)
     #expect(apply(&store, add, time: 400 * 86_400_000) == .added(5))
   }
 
-  @Test("only whole numbers are added to, and never past 64 bits")
+  @Test("increment rejects non-integers and 64-bit overflow")
   func numbers() {
-    var store = raised()
+    var store = makeStore()
     _ = apply(&store, put("text", "x"))
     _ = apply(&store, put("large", "\(Int64.max)"))
     #expect(
-      apply(&store, Command(.add(Addition(key: bytes("text"), amount: 1)))) == .refused(.notANumber)
+      apply(&store, Command(.add(Increment(key: bytes("text"), amount: 1))))
+        == .refused(.notANumber)
     )
     #expect(
-      apply(&store, Command(.add(Addition(key: bytes("large"), amount: 1))))
+      apply(&store, Command(.add(Increment(key: bytes("large"), amount: 1))))
         == .refused(.numberTooLarge))
-    #expect(apply(&store, Command(.add(Addition(key: bytes("new"), amount: -3)))) == .added(-3))
+    #expect(apply(&store, Command(.add(Increment(key: bytes("new"), amount: -3)))) == .added(-3))
   }
 
-  @Test("all of it comes back from a snapshot")
+  @Test("leases and idempotency keys survive a snapshot")
   func restored() throws {
-    var store = raised()
+    var store = makeStore()
     let lease = try grant(&store)
     _ = apply(&store, put("k", lease: lease))
-    var named = put("other")
-    named.key = OperationKey(name: bytes("op"), fingerprint: 7)
-    _ = apply(&store, named)
+    var idempotentPut = put("other")
+    idempotentPut.key = IdempotencyKey(name: bytes("op"), fingerprint: 7)
+    _ = apply(&store, idempotentPut)
     _ = apply(&store, Command(.lease(.pass(clock: 700, ended: []))))
     var copy = try store.restored()
     #expect(copy.stateHash == store.stateHash && copy.snapshot == store.snapshot)
-    for command in [Command(.lease(.revoke(lease))), named] {
+    for command in [Command(.lease(.revoke(lease))), idempotentPut] {
       #expect(apply(&copy, command) == apply(&store, command))
     }
     #expect(copy.stateHash == store.stateHash && copy.statistics.keys == 1)

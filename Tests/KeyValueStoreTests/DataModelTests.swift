@@ -52,8 +52,8 @@ struct DataModelTests {
     #expect((after.createRevision.number, after.modRevision.number, after.version) == (5, 5, 1))
   }
 
-  @Test("a scan in pages, while others write, counts its range once and each page looks at its own")
-  func pagesOfThePast() throws {
+  @Test("a paginated scan is stable under writes and counts its range only once")
+  func historicalPagination() throws {
     var store = Store()
     for i in 100..<400 { store.put("k\(i)", "old") }
     var query = RangeQuery(range: .all, content: .keysOnly, limit: 7)
@@ -81,8 +81,8 @@ struct DataModelTests {
     for i in 1...5 { store.put("k", "\(i)") }
     store.apply(.compact(Revision(4)))
     #expect(try store.get("k", at: 4)?.value == bytes("3"))
-    #expect(throws: StoreRefusal.compacted(oldest: Revision(4))) { try store.get("k", at: 3) }
-    #expect(throws: StoreRefusal.futureRevision(current: Revision(6))) {
+    #expect(throws: StoreRejection.compacted(oldest: Revision(4))) { try store.get("k", at: 3) }
+    #expect(throws: StoreRejection.futureRevision(current: Revision(6))) {
       try store.get("k", at: 7)
     }
     #expect(
@@ -118,14 +118,14 @@ struct DataModelTests {
     #expect(store.statistics.historyRecords == 499 - 2)
     store.idle(1, time: time)
     #expect(store.statistics.historyRecords == 499 - 4)
-    // Two more for each version that the entry adds: of any load the backlog has an end.
+    // Each added version frees two more old ones, so the backlog drains under any load.
     store.apply(.put(Put(key: bytes("k"), value: bytes("again"))), time: time)
     #expect(store.statistics.historyRecords == 499 - 4 + 1 - 4)
     store.idle(246, time: time)
     #expect(store.statistics.historyRecords == 1)
   }
 
-  @Test("where entries are few the time between them counts, up to a bound")
+  @Test("compaction work per entry grows with elapsed time, up to a limit")
   func backlogOverTime() {
     var store = Store()
     for i in 0..<3000 { store.put("k", "\(i)") }
@@ -136,12 +136,12 @@ struct DataModelTests {
     #expect(store.statistics.historyRecords == compacted - 2 - 60)
     store.advance(to: store.appliedIndex.next, time: LogTime(milliseconds: time + 1_000_000))
     #expect(store.statistics.historyRecords == compacted - 2 - 60 - 2 - 1000)
-    // A time that falls counts as none.
+    // A timestamp that moves backward counts as no elapsed time.
     store.advance(to: store.appliedIndex.next, time: LogTime(milliseconds: time))
     #expect(store.statistics.historyRecords == compacted - 2 - 60 - 2 - 1000 - 2)
   }
 
-  @Test("bytes that are no command are refused alike everywhere and change nothing but the index")
+  @Test("a malformed command is rejected and only advances the applied index")
   func malformed() {
     var store = Store()
     store.put("k", "v")
@@ -163,14 +163,14 @@ struct DataModelTests {
   }
 
   @Test("previous values of more than 4 MiB are refused before anything is deleted")
-  func longAnswer() throws {
+  func oversizedResponse() throws {
     var store = Store()
     for i in 0..<5 {
       let value = [UInt8](repeating: UInt8(i), count: 1 << 20)
       store.apply(.put(Put(key: bytes("big\(i)"), value: value[...])))
     }
     let delete = Delete(range: .all, wantsPrevious: true)
-    let limit = StoreRefusal.answerTooLong(limit: 4 << 20)
+    let limit = StoreRejection.answerTooLong(limit: 4 << 20)
     #expect(store.apply(.delete(delete)).outcome == .refused(limit))
     let transaction = Transaction(
       compare: [], success: [.put(Put(key: bytes("x"), value: [])), .delete(delete)],
@@ -178,7 +178,7 @@ struct DataModelTests {
     #expect(store.apply(.transaction(transaction)).outcome == .refused(.duplicateKey))
     let other = Transaction(compare: [], success: [.delete(delete)], failure: [])
     #expect(store.apply(.transaction(other)).outcome == .refused(limit))
-    // Each alone would do.
+    // Each put is within the limit, but together they exceed it.
     let halves = Transaction(
       compare: [],
       success: ["big0", "big1", "big2", "big3"].map {

@@ -9,7 +9,7 @@ import Testing
 struct DeterminismTests {
   @Test("pitfall 54: replays of one log give equal hashes after every entry", arguments: 1...3)
   func replaysAreEqual(seed: UInt64) {
-    var random = RandomCommands(seed: seed, keys: 50)
+    var random = CommandGenerator(seed: seed, keys: 50)
     var (one, other) = (Store(), Store())
     for _ in 0..<400 {
       let command = Command(random.operation(near: one.revision.number)).encoded()
@@ -22,9 +22,9 @@ struct DeterminismTests {
   @Test(
     "pitfall 37: a snapshot between any two commands continues as the log does, to the byte",
     arguments: [nil, 0, 2, 6] as [Int?])
-  func snapshotAnywhere(singly: Int?) throws {
-    var random = RandomCommands(seed: 9, keys: 30)
-    var original = singly.map { Store(cuttingBeyond: $0) } ?? Store()
+  func snapshotAnywhere(threshold: Int?) throws {
+    var random = CommandGenerator(seed: 9, keys: 30)
+    var original = threshold.map { Store(bulkDeleteThreshold: $0) } ?? Store()
     var copies: [Store] = []
     for round in 0..<160 {
       let command = Command(random.operation(near: original.revision.number)).encoded()
@@ -48,7 +48,7 @@ struct DeterminismTests {
       (4, 0x45ab_f624_b71f_3841),
     ] as [(UInt64, UInt64)])
   func releasedHashes(seed: UInt64, expected: UInt64) {
-    var random = RandomCommands(seed: seed, keys: 60)
+    var random = CommandGenerator(seed: seed, keys: 60)
     var store = Store()
     for round in 0..<3000 as Range<UInt64> {
       if round % 11 == 0 {
@@ -76,7 +76,7 @@ struct DeterminismTests {
 
   @Test("pitfall 57: the revision never falls, through deletions, compactions and restores")
   func revisionIsMonotone() throws {
-    var random = RandomCommands(seed: 12, keys: 12)
+    var random = CommandGenerator(seed: 12, keys: 12)
     var store = Store()
     var last = store.revision
     for round in 0..<500 {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import KeyValueStore
 
-@Suite("Compaction while nobody writes")
+@Suite("Compaction of an idle store")
 struct IdleCompactionTests {
   @Test("an entry that only moves time frees thousands of old versions, until none is left")
   func frees() {

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("The lease of a put with a time to live")
 struct ImplicitLeaseTests {
-  private var store = Store(cuttingBeyond: 2)
+  private var store = Store(bulkDeleteThreshold: 2)
 
   private var leaseCount: Int { store.leases(after: nil).leases.count }
 
@@ -17,15 +17,15 @@ struct ImplicitLeaseTests {
     return try #require(try store.get(key)?.lease)
   }
 
-  @Test("goes when its key is written again, from level 4", arguments: [(3, 50), (4, 1)])
+  @Test("is revoked when its key is overwritten, from level 4", arguments: [(3, 50), (4, 1)])
   mutating func rewritten(level: UInt8, leases: Int) throws {
     store = Store()
-    store.raise(to: Level(level))
+    store.raise(to: FeatureLevel(level))
     for _ in 0..<50 { try put("heartbeat") }
     #expect(leaseCount == leases)
   }
 
-  @Test("goes when its key is deleted, alone or with many, also after a snapshot")
+  @Test("is revoked when its key is deleted, singly or in bulk, also after a snapshot")
   mutating func deleted() throws {
     for key in ["a", "b1", "b2", "b3", "c"] { try put(key) }
     store = try store.restored()
@@ -37,7 +37,7 @@ struct ImplicitLeaseTests {
     #expect(leaseCount == 0 && !store.hasLeasesDue(at: .max / 2))
   }
 
-  @Test("stays while it has a key, though a transaction has taken the first")
+  @Test("is kept when a transaction moves it to another key")
   mutating func shared() throws {
     let lease = try put("a")
     let steps: [Transaction.Step] = [
@@ -49,7 +49,7 @@ struct ImplicitLeaseTests {
     #expect(leaseCount == 0)
   }
 
-  @Test("one that was granted stays without keys")
+  @Test("an explicitly granted lease is kept without keys")
   mutating func granted() throws {
     try put("other")
     store.apply(.lease(.grant(id: LeaseID(7), timeToLive: 1000)))

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Keys that keep the create revision and version of another store")
 struct ImportedKeyTests {
-  private func store(level: Level = .newest) -> Store {
+  private func store(level: FeatureLevel = .newest) -> Store {
     var store = Store()
     store.raise(to: level)
     store.apply(.raiseRevision(Revision(1000)))
@@ -21,7 +21,7 @@ struct ImportedKeyTests {
     return .put(put)
   }
 
-  @Test("later writes go on from them")
+  @Test("later writes continue from the imported version")
   func continued() throws {
     var store = store()
     store.apply(put("a", created: 7, version: 40))
@@ -31,7 +31,7 @@ struct ImportedKeyTests {
   }
 
   @Test(
-    "a past that this store cannot have had is rejected",
+    "an impossible create revision or version is rejected",
     arguments: [(1, 1), (1001, 1), (7, 0), (999, 3)] as [(UInt64, UInt64)])
   func impossible(created: UInt64, version: UInt64) {
     var store = store()
@@ -41,28 +41,28 @@ struct ImportedKeyTests {
 
   @Test("they need level 4, and permission for the whole cluster")
   func restricted() {
-    var store = store(level: Level(3))
+    var store = store(level: FeatureLevel(3))
     let operation = put("a", created: 7, version: 1)
     #expect(store.apply(operation).outcome == .refused(.malformed))
     #expect(operation.hasAccess { if case .cluster = $0 { true } else { false } })
   }
 
   @Test(
-    "they may follow anything, through compactions and snapshots",
+    "history stays correct across imports, compactions and snapshots",
     arguments: 1...4 as ClosedRange<UInt64>)
   func history(seed: UInt64) throws {
-    var (store, dice) = (store(), Dice(seed: seed))
+    var (store, random) = (store(), SeededRandom(seed: seed))
     var states: [Revision: [KeyValue]] = [:]
     for _ in 0..<400 {
-      let key = "\(dice.next() % 3)"
-      switch dice.next() % 8 {
+      let key = "\(random.next() % 3)"
+      switch random.next() % 8 {
       case 0, 1: store.put(key, "")
       case 2, 3: store.delete(.key(bytes(key)))
-      case 4: store.apply(.compact(Revision(store.revision.number - dice.next() % 9)))
-      case _: store.apply(put(key, created: 2 + dice.next() % 9, version: 1 + dice.next() % 3))
+      case 4: store.apply(.compact(Revision(store.revision.number - random.next() % 9)))
+      case _: store.apply(put(key, created: 2 + random.next() % 9, version: 1 + random.next() % 3))
       }
       states[store.revision] = try store.read(RangeQuery(range: .all)).items
-      if dice.next() % 5 == 0 { store = try store.restored() }
+      if random.next() % 5 == 0 { store = try store.restored() }
       try #require(store.checkInvariants())
       for (revision, items) in states where revision >= store.oldestRevision {
         try #require(try store.read(RangeQuery(range: .all, revision: revision)).items == items)

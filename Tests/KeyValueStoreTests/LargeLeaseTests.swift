@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Many leases, and leases of many keys")
 struct LargeLeaseTests {
-  private var store = Store(cuttingBeyond: 3)
+  private var store = Store(bulkDeleteThreshold: 3)
 
   private mutating func grant(_ lease: UInt64, keys: [String] = []) {
     _ = store.apply(.lease(.grant(id: LeaseID(lease), timeToLive: 1000)))
@@ -21,13 +21,13 @@ struct LargeLeaseTests {
     if case .lease(let view, _)? = store.lease(LeaseID(lease)) { view.keys } else { nil }
   }
 
-  @Test("keys that stand side by side go in one cut, and a watch hears of each")
-  mutating func cut() throws {
+  @Test("adjacent keys are deleted in bulk, with a watch event for each")
+  mutating func bulkDeletion() throws {
     grant(1, keys: (1000..<2000).map { "k\($0)" })
     _ = store.put("k1500", "stays")
     let before = store.revision
     _ = store.apply(.lease(.revoke(LeaseID(1))))
-    #expect(store.contents.graves.isEmpty)
+    #expect(store.contents.tombstones.isEmpty)
     #expect(try store.read(RangeQuery(range: .all)).items.map(\.key) == [bytes("k1500")])
     let page = try store.changes(after: WatchPosition(before), WatchQuery(range: .all))
     #expect(page.revisions.map(\.events.count) == [999])
@@ -44,13 +44,13 @@ struct LargeLeaseTests {
     #expect(store.contents.leases.firstAttached(to: LeaseID(1), from: []) == Array("k19".utf8))
   }
 
-  @Test("of leases that are over together, each entry ends some", arguments: [0, 1, 500])
-  mutating func overTogether(keys: Int) {
+  @Test("simultaneous expiries are spread over several entries", arguments: [0, 1, 500])
+  mutating func simultaneousExpiry(keys: Int) {
     let count = 30_000 / (keys + 1)
     for lease in 1...count { grant(UInt64(lease), keys: (0..<keys).map { "\(lease)/\($0)" }) }
     repeat {
       let due = store.leasesDue(at: 2000)
-      #expect(due.count * (keys + 1) <= Limits.endedAtOnce + keys)
+      #expect(due.count * (keys + 1) <= Limits.leaseExpiryBatch + keys)
       _ = store.apply(.lease(.pass(clock: 2000, ended: due)))
     } while store.hasLeasesDue(at: 2000)
     #expect(store.leaseClock == nil)
@@ -58,23 +58,24 @@ struct LargeLeaseTests {
   }
 
   @Test(
-    "a node that came by a snapshot ends a lease alike", arguments: 1...20 as ClosedRange<UInt64>)
-  mutating func alike(seed: UInt64) throws {
-    var dice = Dice(seed: seed)
+    "a store restored from a snapshot revokes a lease identically",
+    arguments: 1...20 as ClosedRange<UInt64>)
+  mutating func revokeAfterRestore(seed: UInt64) throws {
+    var random = SeededRandom(seed: seed)
     for _ in 0..<100 {
-      let (lease, first) = (dice.next() % 3 + 1, dice.next() % 60 + 10)
-      grant(lease, keys: (first...first + dice.next() % 9).map { "\($0)" })
-      if dice.next() % 3 == 0 { _ = store.delete(.prefix(bytes("\(dice.next() % 8)"))) }
-      if dice.next() % 9 == 0 { _ = store.apply(.compact(store.revision)) }
+      let (lease, first) = (random.next() % 3 + 1, random.next() % 60 + 10)
+      grant(lease, keys: (first...first + random.next() % 9).map { "\($0)" })
+      if random.next() % 3 == 0 { _ = store.delete(.prefix(bytes("\(random.next() % 8)"))) }
+      if random.next() % 9 == 0 { _ = store.apply(.compact(store.revision)) }
       let all = try store.read(RangeQuery(range: .all)).items
       #expect(keys(of: lease) == all.filter { $0.lease == LeaseID(lease) }.map(\.key))
-      guard dice.next() % 5 == 0 else { continue }
+      guard random.next() % 5 == 0 else { continue }
       var other = try store.restored()
       _ = store.apply(.lease(.revoke(LeaseID(lease))))
       _ = other.apply(.lease(.revoke(LeaseID(lease))))
       #expect(other.stateHash == store.stateHash)
-      let left = try store.read(RangeQuery(range: .all)).items
-      #expect(left == all.filter { $0.lease != LeaseID(lease) })
+      let remaining = try store.read(RangeQuery(range: .all)).items
+      #expect(remaining == all.filter { $0.lease != LeaseID(lease) })
       #expect(store.checkInvariants())
     }
   }

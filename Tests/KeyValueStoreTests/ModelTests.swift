@@ -10,11 +10,11 @@ import Testing
 @Suite("The store against a model that keeps everything in one array")
 struct ModelTests {
   @Test(
-    "thousands of random commands and queries are answered alike", .optimized, arguments: 1...10,
+    "random commands and queries give the same results as the model", .optimized, arguments: 1...10,
     [nil, 0, 4] as [Int?])
-  func answersAlike(seed: Int, singly: Int?) {
-    var random = RandomCommands(seed: UInt64(seed), keys: seed % 3 == 0 ? 400 : 40)
-    var driver = Driver(cuttingBeyond: singly)
+  func matchesModel(seed: Int, threshold: Int?) {
+    var random = CommandGenerator(seed: UInt64(seed), keys: seed % 3 == 0 ? 400 : 40)
+    var driver = ModelTestDriver(bulkDeleteThreshold: threshold)
     for _ in 0..<700 {
       driver.apply(random.operation(near: driver.model.revision))
       driver.compare(random.query(near: driver.model.revision))
@@ -23,11 +23,11 @@ struct ModelTests {
   }
 
   @Test(
-    "so are they when the store is replaced by its own snapshot again and again",
+    "results match the model across repeated snapshot restores",
     arguments: [nil, 0, 4] as [Int?])
-  func answersAlikeThroughSnapshots(singly: Int?) throws {
-    var random = RandomCommands(seed: 77, keys: 60)
-    var driver = Driver(cuttingBeyond: singly)
+  func matchesModelAcrossSnapshots(threshold: Int?) throws {
+    var random = CommandGenerator(seed: 77, keys: 60)
+    var driver = ModelTestDriver(bulkDeleteThreshold: threshold)
     for round in 0..<600 {
       driver.apply(random.operation(near: driver.model.revision))
       if round % 7 == 0 { driver.store = try driver.store.restored() }
@@ -37,13 +37,13 @@ struct ModelTests {
   }
 
   @Test(
-    "a view goes on answering as the model did when it was made, whatever is written later",
+    "a view is unaffected by later writes",
     .optimized,
     arguments: [nil, 3] as [Int?])
-  func viewsStandStill(singly: Int?) {
-    var random = RandomCommands(seed: 5, keys: 300)
-    var driver = Driver(cuttingBeyond: singly)
-    var kept: [(view: StoreView, model: Model, snapshot: [UInt8])] = []
+  func viewsAreImmutable(threshold: Int?) {
+    var random = CommandGenerator(seed: 5, keys: 300)
+    var driver = ModelTestDriver(bulkDeleteThreshold: threshold)
+    var kept: [(view: StoreView, model: ReferenceStore, snapshot: [UInt8])] = []
     for round in 0..<900 {
       driver.apply(random.operation(near: driver.model.revision))
       if round % 90 == 0 {
@@ -56,10 +56,10 @@ struct ModelTests {
     }
   }
 
-  @Test("a copy of a store goes its own way", arguments: [nil, 1] as [Int?])
-  func copiesAreIndependent(singly: Int?) {
-    var random = RandomCommands(seed: 6, keys: 50)
-    var one = Driver(cuttingBeyond: singly)
+  @Test("copies of a store are independent", arguments: [nil, 1] as [Int?])
+  func copiesAreIndependent(threshold: Int?) {
+    var random = CommandGenerator(seed: 6, keys: 50)
+    var one = ModelTestDriver(bulkDeleteThreshold: threshold)
     for _ in 0..<200 { one.apply(random.operation(near: one.model.revision)) }
     var other = one
     for _ in 0..<300 {

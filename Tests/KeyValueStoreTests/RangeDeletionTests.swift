@@ -8,7 +8,7 @@ import Testing
 
 @Suite("Deletions of many keys")
 struct RangeDeletionTests {
-  /// Keys `a/0000` and up, at revisions from 2 on, beside two that stay.
+  /// Returns a store with `count` keys under `a/`, plus the keys `a` and `b` outside that prefix.
   private func filled(_ count: Int) -> Store {
     var store = Store()
     store.raise(to: .newest)
@@ -18,7 +18,7 @@ struct RangeDeletionTests {
     return store
   }
 
-  private func load(_ snapshot: [UInt8], hash: UInt64) throws(SnapshotFault) -> Store {
+  private func load(_ snapshot: [UInt8], hash: UInt64) throws(SnapshotError) -> Store {
     var decoder = SnapshotDecoder()
     try decoder.consume(snapshot[...])
     return try decoder.finish(stateHash: hash)
@@ -37,7 +37,7 @@ struct RangeDeletionTests {
     return try store.read(query).count
   }
 
-  @Test("they take one revision, answer how many there were, and the past keeps them")
+  @Test("a range deletion takes one revision, returns the count and keeps history")
   func oneRevision() throws {
     var store = filled(1000)
     let before = store.revision
@@ -62,17 +62,17 @@ struct RangeDeletionTests {
     }
     store.apply(.transaction(Transaction(compare: [], success: steps, failure: [])))
     #expect(try count(store, "a/") == 0)
-    #expect(store.contents.graves.count <= Limits.deletedSingly)
+    #expect(store.contents.tombstones.count <= Limits.tombstoneLimit)
     #expect(store.checkInvariants())
   }
 
-  @Test("a key that is written again begins anew, and each of its lives can be read")
-  func lives() throws {
+  @Test("a recreated key restarts at version 1, and every generation stays readable")
+  func generations() throws {
     var store = filled(300)
-    for life in 1...3 {
+    for generation in 1...3 {
       _ = delete(&store, "a/")
       #expect(try store.get("a/10007") == nil)
-      for i in 0..<200 { store.put("a/\(10_000 + i)", "life \(life)") }
+      for i in 0..<200 { store.put("a/\(10_000 + i)", "life \(generation)") }
     }
     let now = try #require(try store.get("a/10007"))
     #expect(now.version == 1 && now.value == bytes("life 3"))
@@ -86,7 +86,7 @@ struct RangeDeletionTests {
     #expect(try count(store, "a/", at: ends[0] - 1) == 300)
   }
 
-  @Test("a compaction lets them go in small portions, also where a snapshot lay between")
+  @Test("compaction frees deleted keys incrementally, also after a restore")
   func compacted() throws {
     var store = filled(5000)
     for i in 0..<100 { store.put("a/\(10_000 + i)", "again") }
@@ -108,17 +108,17 @@ struct RangeDeletionTests {
     #expect(store.snapshot == other.snapshot && store.checkInvariants())
   }
 
-  @Test("what was deleted is freed with it")
+  @Test("compaction releases the memory of deleted records")
   func freed() throws {
-    struct Memory { weak var record: Record? }
+    struct WeakRecord { weak var record: VersionRecord? }
     var store = filled(400)
-    let memories = store.contents.live.all.map { Memory(record: $0) }
+    let weakRecords = store.contents.live.all.map { WeakRecord(record: $0) }
     _ = delete(&store, "a/")
-    // The deletions of the compacted revision itself stay.
+    // Advance the revision, because deletions at the compacted revision itself are retained.
     store.put("b", "")
     store.apply(.compact(store.revision))
     store.idle(1000)
-    #expect(memories.count { $0.record != nil } == 1)
+    #expect(weakRecords.count { $0.record != nil } == 1)
   }
 
   @Test("previous values of more than 4 MiB are refused before anything is deleted")
@@ -127,8 +127,8 @@ struct RangeDeletionTests {
     store.raise(to: .newest)
     let value = String(repeating: "x", count: 20_000)
     for i in 0..<300 { store.put("a/\(i)", value) }
-    let refusal = StoreRefusal.answerTooLong(limit: UInt64(Limits.previousBytes))
-    #expect(delete(&store, "a/", wantsPrevious: true).outcome == .refused(refusal))
+    let rejection = StoreRejection.answerTooLong(limit: UInt64(Limits.previousBytes))
+    #expect(delete(&store, "a/", wantsPrevious: true).outcome == .refused(rejection))
     #expect(try count(store, "a/") == 300)
   }
 
@@ -137,13 +137,13 @@ struct RangeDeletionTests {
     var store = filled(200)
     _ = delete(&store, "a/")
     let whole = store.snapshot
-    let marks = whole.indices.filter { whole[$0] == SnapshotFormat.Tag.deletion }
-    #expect(!marks.isEmpty)
-    for mark in marks {
+    let tagOffsets = whole.indices.filter { whole[$0] == SnapshotFormat.Tag.deletion }
+    #expect(!tagOffsets.isEmpty)
+    for offset in tagOffsets {
       for tag in [0, 1, 3, 5] as [UInt8] {
         var damaged = whole
-        damaged[mark] = tag
-        #expect(throws: SnapshotFault.self) { try load(damaged, hash: store.stateHash) }
+        damaged[offset] = tag
+        #expect(throws: SnapshotError.self) { try load(damaged, hash: store.stateHash) }
       }
     }
   }

@@ -27,9 +27,9 @@ struct SessionTests {
   }
 
   @Test("pitfall 60: a repeated sequence gets the first answer and is not done again")
-  func repetition() throws {
+  func retry() throws {
     var (store, session) = opened()
-    let stamp = SessionStamp(session: session, sequence: 1)
+    let stamp = SessionSequence(session: session, sequence: 1)
     let first = store.apply(increment, stamp: stamp, time: 1000)
     store.put("counter", "other")
     let again = store.apply(increment, stamp: stamp, time: 1000)
@@ -37,10 +37,10 @@ struct SessionTests {
     #expect(try store.get("counter")?.version == 2)
   }
 
-  @Test("pitfall 60: and so after a snapshot, on another node")
-  func repetitionAfterSnapshot() throws {
+  @Test("pitfall 60: a retry is deduplicated after a snapshot restore")
+  func retryAfterSnapshot() throws {
     var (store, session) = opened()
-    let stamp = SessionStamp(session: session, sequence: 1)
+    let stamp = SessionSequence(session: session, sequence: 1)
     let first = store.apply(increment, stamp: stamp, time: 1000)
     var restored = try store.restored()
     #expect(restored.apply(increment, stamp: stamp, time: 1001) == first)
@@ -51,10 +51,11 @@ struct SessionTests {
   func olderSequence() throws {
     var (store, session) = opened()
     for sequence in [1, 5] as [UInt64] {
-      store.apply(increment, stamp: SessionStamp(session: session, sequence: sequence), time: 1000)
+      store.apply(
+        increment, stamp: SessionSequence(session: session, sequence: sequence), time: 1000)
     }
     for sequence in [0, 1, 4] as [UInt64] {
-      let stamp = SessionStamp(session: session, sequence: sequence)
+      let stamp = SessionSequence(session: session, sequence: sequence)
       let result = store.apply(increment, stamp: stamp, time: 1000)
       #expect(result.outcome == .refused(.staleSequence(last: 5)))
     }
@@ -64,7 +65,7 @@ struct SessionTests {
   @Test("pitfall 55: an unknown session is refused and not made anew")
   func unknownSession() throws {
     var (store, session) = opened()
-    let stamp = SessionStamp(session: session + 1, sequence: 1)
+    let stamp = SessionSequence(session: session + 1, sequence: 1)
     #expect(store.apply(increment, stamp: stamp, time: 1000).outcome == .refused(.sessionExpired))
     #expect(try store.get("counter") == nil)
     #expect(store.statistics.sessions == 1)
@@ -73,7 +74,7 @@ struct SessionTests {
   @Test("pitfall 55: an expired session's old sequence is refused, not done a second time")
   func expiredSession() throws {
     var (store, session) = opened(timeToLive: 5000)
-    let stamp = SessionStamp(session: session, sequence: 1)
+    let stamp = SessionSequence(session: session, sequence: 1)
     store.apply(increment, stamp: stamp, time: 1000)
     let late = store.apply(increment, stamp: stamp, time: 6001)
     #expect(late.outcome == .refused(.sessionExpired))
@@ -85,7 +86,7 @@ struct SessionTests {
   func usedSession() {
     var (store, session) = opened(timeToLive: 5000)
     for (sequence, time) in [(1, 6000), (2, 11000), (2, 16000)] as [(UInt64, UInt64)] {
-      let stamp = SessionStamp(session: session, sequence: sequence)
+      let stamp = SessionSequence(session: session, sequence: sequence)
       #expect(store.apply(increment, stamp: stamp, time: time).outcome != .refused(.sessionExpired))
     }
     #expect(store.apply(.session(.renew(session)), time: 21000).outcome == .session(session))
@@ -93,7 +94,7 @@ struct SessionTests {
       store.apply(.session(.renew(session)), time: 26001).outcome == .refused(.sessionExpired))
   }
 
-  @Test("entries that are no commands let sessions expire too")
+  @Test("non-command entries also expire sessions")
   func expiryWithoutCommands() {
     var (store, _) = opened(timeToLive: 5000)
     store.idle(1, time: 6000)
@@ -104,7 +105,7 @@ struct SessionTests {
   }
 
   @Test("a log time that falls behind does not turn the store's time back")
-  func timeNeverFalls() {
+  func timeIsMonotonic() {
     var (store, _) = opened()
     store.idle(1, time: 999)
     #expect(store.appliedTime == LogTime(milliseconds: 1000))
@@ -118,10 +119,10 @@ struct SessionTests {
       store.apply(.session(.close(session)), time: 1000).outcome == .refused(.sessionExpired))
   }
 
-  @Test("a refusal is remembered as well: the repetition gets the same")
-  func rememberedRefusal() {
+  @Test("a rejection is cached and returned on retry")
+  func rememberedRejection() {
     var (store, session) = opened()
-    let stamp = SessionStamp(session: session, sequence: 1)
+    let stamp = SessionSequence(session: session, sequence: 1)
     let first = store.apply(.compact(Revision(9)), stamp: stamp, time: 1000)
     for _ in 0..<10 { store.put("k", "v") }
     #expect(first.outcome == .refused(.futureRevision(current: Revision(1))))
@@ -129,12 +130,12 @@ struct SessionTests {
     #expect(store.oldestRevision == Revision(1))
   }
 
-  @Test("an answer longer than 4 KiB is not kept: the repetition is told when it was done")
-  func longAnswer() {
+  @Test("a response over 4 KiB is not cached; a retry gets only its revision")
+  func oversizedResponse() {
     var (store, session) = opened()
     let long = Put(key: bytes("k"), value: [UInt8](repeating: 1, count: 5000)[...])
     store.apply(.put(long), time: 1000)
-    let stamp = SessionStamp(session: session, sequence: 1)
+    let stamp = SessionSequence(session: session, sequence: 1)
     let operation = Command.Operation.put(
       Put(key: bytes("k"), value: bytes("v"), wantsPrevious: true))
     store.apply(operation, stamp: stamp, time: 1000)
@@ -147,8 +148,8 @@ struct SessionTests {
   func manySessions() {
     var store = Store()
     for _ in 0..<10_000 { store.apply(.session(.open(timeToLive: 1000)), time: 1000) }
-    let refused = store.apply(.session(.open(timeToLive: 1000)), time: 1500)
-    #expect(refused.outcome == .refused(.tooManySessions(limit: 10_000)))
+    let rejected = store.apply(.session(.open(timeToLive: 1000)), time: 1500)
+    #expect(rejected.outcome == .refused(.tooManySessions(limit: 10_000)))
     let opened = store.apply(.session(.open(timeToLive: 1000)), time: 2500)
     #expect(opened.outcome == .session(10_002))
     #expect(store.statistics.sessions == 1)
@@ -160,12 +161,12 @@ struct SessionTests {
     var other = try one.restored()
     for step in 0..<40 as Range<UInt64> {
       let time = 1000 + step * 170
-      let stamp = SessionStamp(session: session, sequence: step / 4 + 1)
-      let answers = (
+      let stamp = SessionSequence(session: session, sequence: step / 4 + 1)
+      let responses = (
         one.apply(increment, stamp: step < 9 ? stamp : nil, time: time),
         other.apply(increment, stamp: step < 9 ? stamp : nil, time: time)
       )
-      #expect(answers.0 == answers.1)
+      #expect(responses.0 == responses.1)
       #expect(one.stateHash == other.stateHash)
       if step % 5 == 0 { other = try other.restored() }
     }

@@ -10,12 +10,12 @@ import Testing
 @Suite("Snapshots of the store")
 struct SnapshotTests {
   private func sample(_ commands: Int = 300) -> Store {
-    var random = RandomCommands(seed: 21, keys: 40)
+    var random = CommandGenerator(seed: 21, keys: 40)
     var store = Store()
     let session = store.apply(.session(.open(timeToLive: 60_000)))
     guard case .session(let id) = session.outcome else { return store }
     for sequence in 0..<commands {
-      let stamp = SessionStamp(session: id, sequence: UInt64(sequence + 1))
+      let stamp = SessionSequence(session: id, sequence: UInt64(sequence + 1))
       store.apply(
         random.operation(near: store.revision.number),
         stamp: sequence % 5 == 0 ? stamp : nil)
@@ -23,17 +23,17 @@ struct SnapshotTests {
     return store
   }
 
-  private func decode(_ bytes: [UInt8], cut: Int = 1 << 18, hash: UInt64) throws -> Store {
+  private func decode(_ bytes: [UInt8], chunkSize: Int = 1 << 18, hash: UInt64) throws -> Store {
     var decoder = SnapshotDecoder()
     var rest = bytes[...]
     while !rest.isEmpty {
-      try decoder.consume(rest.prefix(cut))
-      rest = rest.dropFirst(cut)
+      try decoder.consume(rest.prefix(chunkSize))
+      rest = rest.dropFirst(chunkSize)
     }
     return try decoder.finish(stateHash: hash)
   }
 
-  @Test("sessions and leases of the newest level come back: their numbers lie above the index")
+  @Test("sessions and leases with IDs above the applied index are restored")
   func freshNumbers() throws {
     var store = Store()
     store.raise(to: .newest)
@@ -44,10 +44,10 @@ struct SnapshotTests {
     #expect(restored.snapshot == store.snapshot)
   }
 
-  @Test("it does not matter how the bytes are cut", arguments: [1, 2, 7, 100, 4096])
-  func anyCut(size: Int) throws {
+  @Test("decoding is independent of the chunk size", arguments: [1, 2, 7, 100, 4096])
+  func anyChunkSize(size: Int) throws {
     let store = sample()
-    let restored = try decode(store.snapshot, cut: size, hash: store.stateHash)
+    let restored = try decode(store.snapshot, chunkSize: size, hash: store.stateHash)
     #expect(restored.snapshot == store.snapshot)
     #expect(restored.checkInvariants())
   }
@@ -100,7 +100,7 @@ struct SnapshotTests {
     let store = sample(40)
     let bytes = store.snapshot
     for count in bytes.indices {
-      #expect(throws: SnapshotFault.truncated) {
+      #expect(throws: SnapshotError.truncated) {
         try decode(Array(bytes[..<count]), hash: store.stateHash)
       }
     }
@@ -113,7 +113,7 @@ struct SnapshotTests {
     for i in bytes.indices {
       var damaged = bytes
       damaged[i] ^= 1 << (i % 8)
-      #expect(throws: SnapshotFault.self) { try decode(damaged, hash: store.stateHash) }
+      #expect(throws: SnapshotError.self) { try decode(damaged, hash: store.stateHash) }
     }
   }
 
@@ -125,30 +125,30 @@ struct SnapshotTests {
       var damaged = bytes
       for k in 0..<8 { damaged[i + k] = 0xff }
       guard damaged != bytes else { continue }
-      #expect(throws: SnapshotFault.self) { try decode(damaged, hash: store.stateHash) }
+      #expect(throws: SnapshotError.self) { try decode(damaged, hash: store.stateHash) }
     }
   }
 
-  @Test("bytes behind the end, another version and another hash are told apart")
-  func faults() {
+  @Test("trailing bytes, an unknown version and a hash mismatch are distinct errors")
+  func errors() {
     let store = sample(10)
     let bytes = store.snapshot
-    #expect(throws: SnapshotFault.trailing) { try decode(bytes + [0], hash: store.stateHash) }
+    #expect(throws: SnapshotError.trailing) { try decode(bytes + [0], hash: store.stateHash) }
     var newer = bytes
     newer[4] = 9
-    #expect(throws: SnapshotFault.unknownVersion(9)) { try decode(newer, hash: store.stateHash) }
-    let fault = SnapshotFault.hashMismatch(expected: 1, actual: store.stateHash)
-    #expect(throws: fault) { try decode(bytes, hash: 1) }
+    #expect(throws: SnapshotError.unknownVersion(9)) { try decode(newer, hash: store.stateHash) }
+    let mismatch = SnapshotError.hashMismatch(expected: 1, actual: store.stateHash)
+    #expect(throws: mismatch) { try decode(bytes, hash: 1) }
   }
 
-  @Test("who claimed the virtual IP, held it and gave it up goes along, and counts in the hash")
+  @Test("VIP claim history is included in the snapshot and the hash")
   func claims() throws {
     var store = sample(3)
     let plain = store.stateHash
-    let claim = AddressClaim(node: NodeID(2), tier: .gate, linger: .milliseconds(294))
+    let claim = VIPClaim(node: NodeID(2), tier: .gate, linger: .milliseconds(294))
     let payloads: [Payload] = [
-      .termStart(claim: claim.encoded()[...]), .address(AddressDeed.held.encoded()[...]),
-      .address(AddressDeed.released.encoded()[...]), .termStart(claim: []), .address([9]),
+      .termStart(claim: claim.encoded()[...]), .address(VIPClaimEvent.held.encoded()[...]),
+      .address(VIPClaimEvent.released.encoded()[...]), .termStart(claim: []), .address([9]),
     ]
     for payload in payloads {
       let position = LogPosition(term: Term(4), index: store.appliedIndex.next)
@@ -166,23 +166,23 @@ struct SnapshotTests {
 
   @Test("random bytes never trap")
   func randomBytes() {
-    var dice = Dice(seed: 8)
+    var random = SeededRandom(seed: 8)
     let head = Array(Store().snapshot.prefix(41))
     for _ in 0..<2000 {
-      let noise = (0..<dice.below(120)).map { _ in
-        dice.chance(1, in: 2) ? UInt8(dice.below(4)) : UInt8(dice.below(256))
+      let noise = (0..<random.below(120)).map { _ in
+        random.chance(1, in: 2) ? UInt8(random.below(4)) : UInt8(random.below(256))
       }
       _ = try? decode(head + noise, hash: 0)
     }
   }
 
-  @Test("writing a snapshot goes on while the store is written")
+  @Test("concurrent writes do not affect a snapshot in progress")
   func whileWriting() {
     var store = sample(400)
     let expected = store.snapshot
     var encoder = SnapshotEncoder(store.view())
     var bytes: [UInt8] = []
-    var random = RandomCommands(seed: 3, keys: 40)
+    var random = CommandGenerator(seed: 3, keys: 40)
     while let chunk = encoder.next() {
       bytes += chunk
       for _ in 0..<50 { store.apply(random.operation(near: store.revision.number)) }

@@ -32,9 +32,9 @@ struct TransactionTests {
     #expect(after.items.last?.modRevision == Revision(3))
   }
 
-  // Puts alone are done in the order of their keys.
-  @Test("puts are answered in their own order, and what they supersede is garbage in that of keys")
-  func putsAlone() {
+  // A transaction that contains only puts applies them in key order.
+  @Test("put results are in request order; old versions are collected in key order")
+  func putsOnly() {
     var store = Store()
     let keys = ["m", "a", "zz", "z", "", "k", "ab"]
     store.apply(
@@ -58,7 +58,7 @@ struct TransactionTests {
     #expect(previous == keys.map { $0 == "z" ? nil : $0 })
     #expect(result.revision == Revision(3))
     var dropped: [String] = []
-    while let item = store.garbage.pop(compacted: 3, keepsLast: false) {
+    while let item = store.garbage.pop(compacted: 3, keepsBoundaryDeletes: false) {
       dropped.append(String(decoding: item.record.key, as: UTF8.self))
     }
     #expect(dropped == keys.sorted())
@@ -163,7 +163,7 @@ struct TransactionTests {
   func comparesTooMuch() {
     var store = Store()
     for number in 0..<30_000 { _ = store.put("k\(number)", "") }
-    func isRefused(_ times: Int, _ target: Comparison.Target) -> Bool {
+    func isRejected(_ times: Int, _ target: Comparison.Target) -> Bool {
       let one = Comparison(range: .all, relation: .less, target: target)
       let inner = Transaction(
         compare: Array(repeating: one, count: times), success: [], failure: [])
@@ -171,10 +171,10 @@ struct TransactionTests {
       return store.apply(.transaction(outer)).outcome
         == .refused(.comparesTooMuch(limit: 3_000_000))
     }
-    #expect(!isRefused(100, .version(5)))
+    #expect(!isRejected(100, .version(5)))
     store.raise(to: .newest)
-    #expect(isRefused(100, .version(5)))
-    #expect(!isRefused(99, .version(5)))
-    #expect(!isRefused(100, .modRevision(Revision(99_999))))
+    #expect(isRejected(100, .version(5)))
+    #expect(!isRejected(99, .version(5)))
+    #expect(!isRejected(100, .modRevision(Revision(99_999))))
   }
 }

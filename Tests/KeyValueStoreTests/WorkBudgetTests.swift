@@ -5,10 +5,11 @@ import Testing
 
 @testable import KeyValueStore
 
-@Suite("The work of an entry")
+@Suite("Work budget for applying entries")
 struct WorkBudgetTests {
-  /// Keys `k…`, every other one on lease 1, and as many waiters of the lock `l`.
-  private func store(keys: Int, level: Level = .newest) -> Store {
+  /// Returns a store with `keys` keys prefixed `k`, half of them on lease 1, and as many waiters
+  /// for lock `l`.
+  private func store(keys: Int, level: FeatureLevel = .newest) -> Store {
     var store = Store()
     store.raise(to: level)
     store.apply(.lease(.grant(id: LeaseID(1), timeToLive: 1000)))
@@ -44,7 +45,9 @@ struct WorkBudgetTests {
       logTime: store.appliedTime, payload: .command(command.encoded()[...]))
   }
 
-  @Test("what grows with the state fits at one size, and not at ten times", arguments: growing)
+  @Test(
+    "a command fits the budget on a small store but not on one ten times larger", arguments: growing
+  )
   func growth(command: Command) {
     var (small, large) = (store(keys: 400), store(keys: 4000))
     let limit = if case .delete = command.operation { 500 } else { 220 }
@@ -67,7 +70,7 @@ struct WorkBudgetTests {
   @Test("small entries use the budget up")
   func spent() {
     var (store, budget, count) = (store(keys: 0), WorkBudget(100), 0)
-    while !budget.isSpent {
+    while !budget.isExhausted {
       _ = store.apply(
         entry(Command(.put(Put(key: bytes("a"), value: []))), for: store), within: &budget)
       count += 1
@@ -78,7 +81,7 @@ struct WorkBudgetTests {
   @Test("from level 4, ranges at old revisions count against a transaction's limit")
   func pastRanges() {
     let command = Self.transaction([], Array(repeating: .range(Self.past), count: 1000))
-    var (old, new) = (store(keys: 3001, level: Level(3)), store(keys: 3001))
+    var (old, new) = (store(keys: 3001, level: FeatureLevel(3)), store(keys: 3001))
     let revision = new.revision
     #expect(new.apply(command.operation).outcome == .refused(.comparesTooMuch(limit: 3_000_000)))
     #expect(new.revision == revision)
@@ -87,8 +90,8 @@ struct WorkBudgetTests {
 
   @Test("a read-only transaction has the result that it would have in the log", arguments: 1...3)
   func readOnly(seed: Int) {
-    var store = Store(cuttingBeyond: 3)
-    var random = RandomCommands(seed: UInt64(seed), keys: 20)
+    var store = Store(bulkDeleteThreshold: 3)
+    var random = CommandGenerator(seed: UInt64(seed), keys: 20)
     func reads(_ transaction: Transaction) -> Transaction {
       func keep(_ step: Transaction.Step) -> Transaction.Step? {
         switch step {

@@ -14,92 +14,94 @@ extension KernelTests {
       arguments: addresses)
     func reset(text: String) async throws {
       let vip = try #require(IPAddress(text))
-      let real = try #require(IPAddress(text.contains(":") ? "fd77::1" : "10.77.0.1"))
-      let seen = try await Lab.run(hosts: 2) { lab in
+      let hostAddress = try #require(IPAddress(text.contains(":") ? "fd77::1" : "10.77.0.1"))
+      let observed = try await NamespaceLab.run(hosts: 2) { lab in
         let (server, client) = (lab.hosts[0], lab.hosts[1])
-        let holder = try Holder(vip, on: server)
-        _ = try holder.gate.open(until: BootClock.now() + .seconds(30))
+        let holder = try VIPHolder(vip, on: server)
+        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
         let listener = try server.listen(on: vip, port: 7000)
-        let other = try server.listen(on: real, port: 7000)
-        let idle = try Lab.need(
+        let other = try server.listen(on: hostAddress, port: 7000)
+        let idle = try NamespaceLab.require(
           try client.connect(to: vip, port: 7000, within: 1000))
-        let writing = try Lab.need(
+        let writing = try NamespaceLab.require(
           try client.connect(to: vip, port: 7000, within: 1000))
-        let elsewhere = try Lab.need(
-          try client.connect(to: real, port: 7000, within: 1000))
+        let elsewhere = try NamespaceLab.require(
+          try client.connect(to: hostAddress, port: 7000, within: 1000))
         _ = writing.send("question")
         let accepted = [listener, listener, other].map { $0.accept(within: 1000) }
-        let flows = try server.inside { try Connections.flows(to: vip, port: 7000) }
-        let count = try server.inside { try Connections.reset(to: vip) }
-        var seen: [Bool] = [
+        let flows = try server.withNamespace { try TCPConnections.flows(to: vip, port: 7000) }
+        let count = try server.withNamespace { try TCPConnections.reset(to: vip) }
+        var observed: [Bool] = [
           flows.count == 2 && flows.allSatisfy { $0.local == vip && $0.localPort == 7000 },
-          try server.inside { try Connections.flows(to: vip, port: 7001) }.isEmpty,
+          try server.withNamespace { try TCPConnections.flows(to: vip, port: 7001) }.isEmpty,
           count == 2, idle.isReset(within: 500), writing.isReset(within: 500),
           !elsewhere.isReset(within: 50),
         ]
-        seen.append(try client.connect(to: vip, port: 7000, within: 1000) != nil)
+        observed.append(try client.connect(to: vip, port: 7000, within: 1000) != nil)
         withExtendedLifetime(accepted) {}
-        return seen
+        return observed
       }
-      #expect(seen == [Bool](repeating: true, count: 7))
+      #expect(observed == [Bool](repeating: true, count: 7))
     }
 
     @Test("an IPv4 client of a socket that serves both families is found and reset")
     func dualStack() async throws {
       let vip = try #require(IPAddress("10.77.0.100"))
-      let seen = try await Lab.run(hosts: 2) { lab in
-        let holder = try Holder(vip, on: lab.hosts[0])
-        _ = try holder.gate.open(until: BootClock.now() + .seconds(30))
+      let observed = try await NamespaceLab.run(hosts: 2) { lab in
+        let holder = try VIPHolder(vip, on: lab.hosts[0])
+        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
         let listener = try lab.hosts[0].listen(on: .unspecified(.v6), port: 7000)
-        let client = try Lab.need(
+        let client = try NamespaceLab.require(
           try lab.hosts[1].connect(to: vip, port: 7000, within: 1000))
-        let flows = try lab.hosts[0].inside { try Connections.flows(to: vip) }
-        let count = try lab.hosts[0].inside { try Connections.reset(to: vip) }
+        let flows = try lab.hosts[0].withNamespace { try TCPConnections.flows(to: vip) }
+        let count = try lab.hosts[0].withNamespace { try TCPConnections.reset(to: vip) }
         withExtendedLifetime(listener) {}
         return (flows.map(\.local), count, client.isReset(within: 500))
       }
-      #expect(seen == ([vip], 1, true))
+      #expect(observed == ([vip], 1, true))
     }
 
-    @Test("a tickle tells an idle client that the holder has changed", arguments: addresses)
+    @Test("a tickle ACK from the new holder resets an idle client", arguments: addresses)
     func tickle(text: String) async throws {
       let vip = try #require(IPAddress(text))
-      let seen = try await Lab.run(hosts: 3) { lab in
+      let observed = try await NamespaceLab.run(hosts: 3) { lab in
         let (old, new, client) = (lab.hosts[0], lab.hosts[1], lab.hosts[2])
-        let holder = try Holder(vip, on: old)
-        _ = try holder.gate.open(until: BootClock.now() + .seconds(30))
+        let holder = try VIPHolder(vip, on: old)
+        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
         let listener = try old.listen(on: vip, port: 7000)
-        let connection = try Lab.need(
+        let connection = try NamespaceLab.require(
           try client.connect(to: vip, port: 7000, within: 1000))
         let accepted = listener.accept(within: 1000)
-        let flows = try old.inside { try Connections.flows(to: vip) }
-        // The old holder falls silent; nobody can tell its clients.
+        let flows = try old.withNamespace { try TCPConnections.flows(to: vip) }
+        // The old holder is disconnected, so it cannot reset its clients.
         try lab.unplug(old)
-        let successor = try Holder(vip, on: new)
-        _ = try successor.gate.open(until: BootClock.now() + .seconds(30))
-        try new.inside { try Segment(for: vip, on: .named("eth0")).announce() }
+        let successor = try VIPHolder(vip, on: new)
+        _ = try successor.fence.open(until: BootClock.now() + .seconds(30))
+        try new.withNamespace {
+          try NeighborDiscoverySocket(for: vip, on: .named("eth0")).announce()
+        }
         let before = connection.isReset(within: 200)
-        try new.inside { try Connections.tickle(flows) }
+        try new.withNamespace { try TCPConnections.tickle(flows) }
         withExtendedLifetime(accepted) {}
         return [before, connection.isReset(within: 100)]
       }
-      #expect(seen == [false, true])
+      #expect(observed == [false, true])
     }
 
-    @Test("a thousand connections are listed and reset")
+    @Test("hundreds of connections are listed and reset")
     func many() async throws {
       let vip = try #require(IPAddress("10.77.0.100"))
-      let counts = try await Lab.run(hosts: 2) { lab in
-        let holder = try Holder(vip, on: lab.hosts[0])
-        _ = try holder.gate.open(until: BootClock.now() + .seconds(30))
+      let counts = try await NamespaceLab.run(hosts: 2) { lab in
+        let holder = try VIPHolder(vip, on: lab.hosts[0])
+        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
         let listener = try lab.hosts[0].listen(on: vip, port: 7000)
         var ends: [TCPSocket?] = []
         for _ in 0..<450 {
           ends.append(try lab.hosts[1].connect(to: vip, port: 7000, within: 1000))
           ends.append(listener.accept(within: 1000))
         }
-        let listed = try lab.hosts[0].inside { try Connections.flows(to: vip).count }
-        return [listed, try lab.hosts[0].inside { try Connections.reset(to: vip) }]
+        let listed = try lab.hosts[0].withNamespace { try TCPConnections.flows(to: vip).count }
+        return [listed, try lab.hosts[0].withNamespace { try TCPConnections.reset(to: vip) }]
       }
       #expect(counts == [450, 450])
     }

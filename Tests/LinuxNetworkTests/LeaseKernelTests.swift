@@ -9,48 +9,48 @@ extension KernelTests {
   struct LeaseKernelTests {
     static let addresses = ["10.77.0.100", "fd77::100"]
 
-    // How late depends on who else holds the kernel's network lock: at most 1.25 s when nobody
-    // does, seconds while namespaces are taken apart. The gate has shut long before.
+    // The delay depends on contention for the kernel's network lock: at most 1.25 s without any,
+    // and seconds while namespaces are being destroyed. The fence closes long before that.
     @Test(
-      "the kernel takes the address away by itself, not before 2 s since the last renewal",
+      "the kernel removes the address, no sooner than 2 s after the last renewal",
       arguments: addresses)
     func expiry(text: String) async throws {
       let vip = try #require(IPAddress(text))
-      let lifetime = try await Lab.run(hosts: 1) { lab in
+      let lifetime = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
-        let real = try #require(IPAddress(text.contains(":") ? "fd77::1" : "10.77.0.1"))
-        let lease = try host.inside { try AddressLease(vip, on: .named("eth0")) }
+        let hostAddress = try #require(IPAddress(text.contains(":") ? "fd77::1" : "10.77.0.1"))
+        let lease = try host.withNamespace { try AddressLease(vip, on: .named("eth0")) }
         try lease.renew(seconds: 60)
         try lease.renew(seconds: 2)
-        let gone = try Lab.wait(upTo: 30_000) { try !host.has(vip) }
-        return (gone, try host.has(real))
+        let gone = try NamespaceLab.wait(upTo: 30_000) { try !host.has(vip) }
+        return (gone, try host.has(hostAddress))
       }
       #expect(lifetime.0.map { $0 >= 2000 } == true, "\(lifetime)")
       #expect(lifetime.1, "the host's own address went along")
     }
 
-    @Test("the expiry of the address spares the host's own, whoever was there first")
+    @Test("removing the VIP keeps the host's address, even if the VIP was added first")
     func firstOfItsInterface() async throws {
       let vip = try #require(IPAddress("10.77.0.100"))
-      let real = try #require(IPAddress("10.77.0.1"))
-      let survives = try await Lab.run(hosts: 1) { lab in
+      let hostAddress = try #require(IPAddress("10.77.0.1"))
+      let survives = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
         try host.ip("address flush dev eth0 scope global")
-        let lease = try host.inside { try AddressLease(vip, on: .named("eth0")) }
+        let lease = try host.withNamespace { try AddressLease(vip, on: .named("eth0")) }
         try lease.renew(seconds: 60)
         try host.ip("address add 10.77.0.1/24 dev eth0")
         try lease.remove()
-        return [try host.has(vip), try host.has(real)]
+        return [try host.has(vip), try host.has(hostAddress)]
       }
       #expect(survives == [false, true])
     }
 
-    @Test("taking away what is gone already is success", arguments: addresses)
+    @Test("removal is idempotent", arguments: addresses)
     func removedTwice(text: String) async throws {
       let vip = try #require(IPAddress(text))
-      let presence = try await Lab.run(hosts: 1) { lab in
+      let presence = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
-        let lease = try host.inside { try AddressLease(vip, on: .named("eth0")) }
+        let lease = try host.withNamespace { try AddressLease(vip, on: .named("eth0")) }
         try lease.remove()
         try lease.renew(seconds: 60)
         let before = try host.has(vip)
@@ -61,11 +61,11 @@ extension KernelTests {
       #expect(presence == [true, false])
     }
 
-    @Test("taking the address away from an interface that is gone is success")
+    @Test("removing the address from a deleted interface succeeds")
     func interfaceGone() async throws {
       let vip = try #require(IPAddress("10.77.0.100"))
-      try await Lab.run(hosts: 1) { lab in
-        let lease = try lab.hosts[0].inside { try AddressLease(vip, on: .named("eth0")) }
+      try await NamespaceLab.run(hosts: 1) { lab in
+        let lease = try lab.hosts[0].withNamespace { try AddressLease(vip, on: .named("eth0")) }
         try lease.renew(seconds: 60)
         try lab.hosts[0].ip("link delete eth0")
         try lease.remove()
@@ -73,62 +73,62 @@ extension KernelTests {
     }
 
     @Test(
-      "an address that somebody else configured is neither taken nor removed", arguments: addresses)
-    func stranger(text: String) async throws {
+      "an externally configured address is neither adopted nor removed", arguments: addresses)
+    func externallyConfigured(text: String) async throws {
       let vip = try #require(IPAddress(text))
-      let seen = try await Lab.run(hosts: 1) { lab in
+      let observed = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
         try host.ip("address add \(vip)/\(vip.bytes.count * 8) dev eth0 nodad")
-        let (lease, index) = try host.inside {
+        let (lease, index) = try host.withNamespace {
           let interface = try NetworkInterface.named("eth0")
           return (try AddressLease(vip, on: interface), interface.index)
         }
-        var fault: NetworkFault?
-        do { try lease.renew(seconds: 60) } catch { fault = error as? NetworkFault }
-        let found = try host.inside { try AddressLease.removeLeftovers(of: vip) }
-        return (fault == .addressTaken(interface: index), found, try host.has(vip))
+        var thrownError: NetworkError?
+        do { try lease.renew(seconds: 60) } catch { thrownError = error as? NetworkError }
+        let found = try host.withNamespace { try AddressLease.removeLeftovers(of: vip) }
+        return (thrownError == .addressTaken(interface: index), found, try host.has(vip))
       }
-      #expect(seen.0)
-      #expect(!seen.1)
-      #expect(seen.2)
+      #expect(observed.0)
+      #expect(!observed.1)
+      #expect(observed.2)
     }
 
-    @Test("what a crash left is found again and removed, once", arguments: addresses)
+    @Test("an address left by a crash is found and removed once", arguments: addresses)
     func leftovers(text: String) async throws {
       let vip = try #require(IPAddress(text))
-      let seen = try await Lab.run(hosts: 1) { lab in
+      let observed = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
-        return try host.inside {
-          // The lease that put it there is forgotten, as after a crash.
+        return try host.withNamespace {
+          // Drop the lease without removing its address, as a crash would.
           try AddressLease(vip, on: .named("eth0")).renew(seconds: 60)
           let found = try AddressLease.removeLeftovers(of: vip)
           return [found, try host.has(vip), try AddressLease.removeLeftovers(of: vip)]
         }
       }
-      #expect(seen == [true, false, false])
+      #expect(observed == [true, false, false])
     }
 
-    @Test("what a crash left of IPv6 is found where the kernel keeps no tag")
+    @Test("a leftover IPv6 address is found on a kernel without address tags")
     func leftoversWithoutTag() async throws {
       let vip = try #require(IPAddress("fd77::100"))
-      let seen = try await Lab.run(hosts: 1) { lab in
+      let observed = try await NamespaceLab.run(hosts: 1) { lab in
         let host = lab.hosts[0]
-        // As a lease adds it, but for the tag, which ip(8) leaves out like a kernel before 5.18.
+        // Add the address as a lease does, but without the tag, as on kernels before 5.18.
         try host.ip(
           "address add \(vip)/128 dev eth0 valid_lft 30 preferred_lft 0 nodad noprefixroute")
-        return try host.inside {
+        return try host.withNamespace {
           [try AddressLease.removeLeftovers(of: vip), try host.has(vip)]
         }
       }
-      #expect(seen == [true, false])
+      #expect(observed == [true, false])
     }
 
     @Test("the address answers in the very instant after it was added", arguments: addresses)
-    func atOnce(text: String) async throws {
+    func respondsImmediately(text: String) async throws {
       let vip = try #require(IPAddress(text))
-      let unanswered = try await Lab.run(hosts: 2) { lab in
-        let holder = try Holder(vip, on: lab.hosts[0])
-        _ = try holder.gate.open(until: BootClock.now() + .seconds(30))
+      let unanswered = try await NamespaceLab.run(hosts: 2) { lab in
+        let holder = try VIPHolder(vip, on: lab.hosts[0])
+        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
         return try (0..<40).filter { _ in
           try holder.lease.remove()
           try holder.lease.renew(seconds: 60)
@@ -141,11 +141,11 @@ extension KernelTests {
     @Test(
       "a client may connect in the very instant after the address was added",
       arguments: addresses)
-    func connectedAtOnce(text: String) async throws {
+    func acceptsImmediately(text: String) async throws {
       let vip = try #require(IPAddress(text))
-      let failures = try await Lab.run(hosts: 2) { lab in
-        let holder = try Holder(vip, on: lab.hosts[0])
-        _ = try holder.gate.open(until: BootClock.now() + .seconds(30))
+      let failures = try await NamespaceLab.run(hosts: 2) { lab in
+        let holder = try VIPHolder(vip, on: lab.hosts[0])
+        _ = try holder.fence.open(until: BootClock.now() + .seconds(30))
         let listener = try lab.hosts[0].listen(on: vip, port: 7000)
         return try (0..<40).filter { _ in
           try holder.lease.remove()
@@ -160,40 +160,40 @@ extension KernelTests {
     @Test("a new process takes over the lease of the one before it")
     func takeOver() async throws {
       let vip = try #require(IPAddress("10.77.0.100"))
-      let isThere = try await Lab.run(hosts: 1) { lab in
-        try lab.hosts[0].inside {
+      let isConfigured = try await NamespaceLab.run(hosts: 1) { lab in
+        try lab.hosts[0].withNamespace {
           try AddressLease(vip, on: .named("eth0")).renew(seconds: 2)
           try AddressLease(vip, on: .named("eth0")).renew(seconds: 60)
           return try lab.hosts[0].has(vip)
         }
       }
-      #expect(isThere)
+      #expect(isConfigured)
     }
 
-    @Test("an interface that is not there has its own fault")
+    @Test("a missing interface has a specific error")
     func noInterface() async throws {
-      let fault = try await Lab.run(hosts: 1) { lab in
-        try lab.hosts[0].inside {
+      let thrownError = try await NamespaceLab.run(hosts: 1) { lab in
+        try lab.hosts[0].withNamespace {
           do {
             _ = try NetworkInterface.named("eth7")
-            return nil as NetworkFault?
-          } catch { return error as? NetworkFault }
+            return nil as NetworkError?
+          } catch { return error as? NetworkError }
         }
       }
-      #expect(fault == .noSuchInterface("eth7"))
+      #expect(thrownError == .noSuchInterface("eth7"))
     }
 
-    @Test("an interface that is no Ethernet has its own fault")
+    @Test("a non-Ethernet interface has a specific error")
     func loopback() async throws {
-      let fault = try await Lab.run(hosts: 1) { lab in
-        try lab.hosts[0].inside {
+      let thrownError = try await NamespaceLab.run(hosts: 1) { lab in
+        try lab.hosts[0].withNamespace {
           do {
             _ = try NetworkInterface.named("lo")
-            return nil as NetworkFault?
-          } catch { return error as? NetworkFault }
+            return nil as NetworkError?
+          } catch { return error as? NetworkError }
         }
       }
-      #expect(fault == .notEthernet("lo"))
+      #expect(thrownError == .notEthernet("lo"))
     }
   }
 }

@@ -14,13 +14,13 @@ struct HostPortTests {
   }
 
   @Test("has spellings that a caller must allow")
-  func leniency() {
-    let cases: [(String, HostPort.Leniency)] = [
+  func parseOptions() {
+    let cases: [(String, HostPort.ParseOptions)] = [
       ("::1:7379", .unbracketedIPv6), ("a b:1", .anyCharacters), ("a/b:1", .anyCharacters),
       ("a:0", .portZero),
     ]
-    for (text, leniency) in cases {
-      #expect(HostPort(text) == nil && HostPort(text, allowing: leniency) != nil, "\(text)")
+    for (text, parseOptions) in cases {
+      #expect(HostPort(text) == nil && HostPort(text, allowing: parseOptions) != nil, "\(text)")
     }
   }
 }

@@ -12,22 +12,22 @@ struct IPAddressTests {
       ("::", "::"), ("::1", "::1"), ("0:0:0:0:0:0:0:1", "::1"), ("1::", "1::"),
       ("2001:0db8:0000:0000:0000:0000:0002:0001", "2001:db8::2:1"),
       ("2001:DB8::A", "2001:db8::a"),
-      // §4.2.2: one zero group alone is written.
+      // §4.2.2: a single zero group is not shortened.
       ("2001:db8:0:1:1:1:1:1", "2001:db8:0:1:1:1:1:1"),
       ("2001:db8::1:1:1:1:1", "2001:db8:0:1:1:1:1:1"),
-      // §4.2.3: the longest run; of equal runs the first.
+      // §4.2.3: the longest run of zeros is shortened; the first wins a tie.
       ("2001:0:0:1:0:0:0:1", "2001:0:0:1::1"), ("2001:db8:0:0:1:0:0:1", "2001:db8::1:0:0:1"),
       ("0:0:1:0:0:1:0:0", "::1:0:0:1:0:0"), ("1:1:1:1:1:1:0:0", "1:1:1:1:1:1::"),
-      // §5: dotted where an IPv4 address is inside.
+      // §5: IPv4-mapped addresses use dotted notation.
       ("::ffff:0a4d:0064", "::ffff:10.77.0.100"), ("::ffff:10.77.0.100", "::ffff:10.77.0.100"),
       ("64:ff9b::192.0.2.33", "64:ff9b::c000:221"), ("1:2:3:4:5:6:1.2.3.4", "1:2:3:4:5:6:102:304"),
     ])
-  func oneText(spelling: String, text: String) {
+  func canonicalForm(spelling: String, text: String) {
     #expect(IPAddress(spelling)?.description == text)
   }
 
   @Test(
-    "what is no address is refused",
+    "malformed addresses are rejected",
     arguments: [
       "", " ", "1", "1.2.3", "1.2.3.4.5", "1.2.3.256", "1.2.3.04", "01.2.3.4", "1.2.3.-4",
       "1.2.3.+4",
@@ -37,16 +37,16 @@ struct IPAddressTests {
       "12345::", "g::", "1:", ":1", "1:2:3:4:5:6:7:1.2.3.4", "::1.2.3", "::1.2.3.4:1", "1.2.3.4::",
       "fe80::1%eth0", "::1/128", "[::1]", "::ffff:1.2.3.04", "1:2:3:4:5:6:7:",
     ])
-  func refusals(text: String) { #expect(IPAddress(text) == nil) }
+  func rejections(text: String) { #expect(IPAddress(text) == nil) }
 
   @Test("a text is read back as the same bytes, whatever the bytes")
   func roundTrip() {
-    var dice = Dice(seed: 5952)
+    var random = SeededRandom(seed: 5952)
     for _ in 0..<5_000 {
-      let count = dice.chance(1, in: 2) ? 4 : 16
-      // Many zeros, or no run would ever be shortened.
+      let count = random.chance(1, in: 2) ? 4 : 16
+      // Bias toward zero bytes to exercise `::` compression.
       let bytes = (0..<count).map { _ in
-        dice.chance(1, in: 3) ? UInt8(dice.below(256)) : 0
+        random.chance(1, in: 3) ? UInt8(random.below(256)) : 0
       }
       guard let address = IPAddress(bytes: bytes) else {
         Issue.record("\(bytes) is an address")

@@ -16,25 +16,27 @@ import WriteAheadLog
   "A backup directory is restorable, or reported as failing", .serialized, .realTime,
   .timeLimit(.minutes(1)))
 final class BackupWorkersTests {
-  enum Loss: CaseIterable {
+  enum BackupDamage: CaseIterable {
     case snapshot, middleLog, lastLog, everything
     case truncatedSnapshot, truncatedLog, corruptSnapshot, corruptLog, swappedLog
   }
 
   private static let cluster = ClusterID(0xab, epoch: 1)
-  private let disk: ScarceDisk
-  private var workers: BackupWorkers<ScarceDisk>
+  private let disk: FaultInjectingFileSystem
+  private var workers: BackupWorkers<FaultInjectingFileSystem>
   private var store = Store()
   private var second: UInt64 = 1000
 
   init() throws {
-    disk = try ScarceDisk()
+    disk = try FaultInjectingFileSystem()
     workers = Self.workers(on: disk)
   }
 
   deinit { workers.stop(after: nil) {} }
 
-  private static func workers(on disk: ScarceDisk) -> BackupWorkers<ScarceDisk> {
+  private static func workers(on disk: FaultInjectingFileSystem) -> BackupWorkers<
+    FaultInjectingFileSystem
+  > {
     let log = Logger(label: "backups") { _ in SwiftLogNoOpLogHandler() }
     return BackupWorkers(disk, of: NodeID(1), in: cluster, every: 86_400, keep: 3, log: log)
   }
@@ -53,7 +55,8 @@ final class BackupWorkersTests {
     }
     let end = SnapshotDescriptor(
       position: LogPosition(term: Term(1), index: store.appliedIndex), logTime: store.appliedTime,
-      membership: ScarceDisk.membership, cluster: Self.cluster, stateHash: hash ?? store.stateHash)
+      membership: FaultInjectingFileSystem.membership, cluster: Self.cluster,
+      stateHash: hash ?? store.stateHash)
     let now = LogTime(milliseconds: second * 1000)
     return BackupBatch(entries, end, store.view(), confirmed: now, canDecode: true, now: now)
   }
@@ -70,15 +73,15 @@ final class BackupWorkersTests {
   }
 
   private var isRestorable: Bool {
-    let state = try? BackupReader(disk).state(at: nil) { try? SnapshotLoading.load($0, on: disk) }
+    let state = try? BackupReader(disk).state(at: nil) { try? SnapshotLoader.load($0, on: disk) }
     return state?.store.stateHash == store.stateHash
   }
 
-  private func names(_ ending: String) throws -> [String] {
-    try disk.list("").filter { $0.hasSuffix(ending) }.sorted()
+  private func names(_ suffix: String) throws -> [String] {
+    try disk.list("").filter { $0.hasSuffix(suffix) }.sorted()
   }
 
-  private func inflict(_ loss: Loss) throws {
+  private func inject(_ loss: BackupDamage) throws {
     let (snapshot, logs) = (try names(".snapshot")[0], try names(".log"))
     switch loss {
     case .snapshot: try disk.remove(snapshot)
@@ -101,11 +104,12 @@ final class BackupWorkersTests {
   }
 
   @Test(
-    "a loss is reported until a new snapshot is written, when idle too", arguments: Loss.allCases)
-  func loss(_ loss: Loss) async throws {
+    "a loss is reported until a new snapshot is written, when idle too",
+    arguments: BackupDamage.allCases)
+  func loss(_ loss: BackupDamage) async throws {
     try await run(4)
     #expect(isRestorable && workers.report.failure == nil)
-    try inflict(loss)
+    try inject(loss)
     disk.isFull = true
     try await run(2, writes: 0)
     #expect(workers.report.failure != nil)
@@ -117,11 +121,11 @@ final class BackupWorkersTests {
     #expect(isRestorable)
   }
 
-  @Test("a loss while the node was down is repaired", arguments: Loss.allCases)
-  func lossWhileDown(_ loss: Loss) async throws {
+  @Test("a loss while the node was down is repaired", arguments: BackupDamage.allCases)
+  func lossWhileDown(_ loss: BackupDamage) async throws {
     try await run(4)
     await stop(after: nil)
-    try inflict(loss)
+    try inject(loss)
     workers = Self.workers(on: disk)
     try await run(2)
     #expect(isRestorable && workers.report.failure == nil)
@@ -148,7 +152,7 @@ final class BackupWorkersTests {
   @Test("a directory that is gone is reported, and filled once it is back")
   func gone() async throws {
     try await run(2)
-    try inflictRemoval()
+    try removeDirectory()
     try await run(writes: 0)
     #expect(workers.report.failure?.contains("does not exist") == true)
     mkdir(disk.root, 0o700)
@@ -156,7 +160,7 @@ final class BackupWorkersTests {
     #expect(isRestorable && workers.report.failure == nil)
   }
 
-  private func inflictRemoval() throws {
+  private func removeDirectory() throws {
     for name in try names("") { try disk.remove(name) }
     try #require(rmdir(disk.root) == 0)
   }
@@ -172,7 +176,7 @@ final class BackupWorkersTests {
   func diverged() async throws {
     try await run(2)
     try await run(hash: 1)
-    workers.distrust("diverged")
+    workers.invalidateChain("diverged")
     try await run()
     #expect(isRestorable && workers.report.failure == nil)
   }

@@ -10,7 +10,7 @@ import VirtualIP
 
 @Suite("Output during a release of the virtual IP")
 struct ReleaseBarrierTests {
-  private final class SlowTable: AddressTable {
+  private final class DelayedReleaseAddressTable: VIPActionHandler {
     let loop = EmbeddedEventLoop()
     var performed: [AddressAction] = []
     var release: EventLoopPromise<Void>?
@@ -36,8 +36,8 @@ struct ReleaseBarrierTests {
 
   @Test("everything after a release waits for it, and then goes out in order")
   func order() {
-    let table = SlowTable()
-    let barrier = ReleaseBarrier(table)
+    let table = DelayedReleaseAddressTable()
+    let barrier = VIPReleaseBarrier(table)
     var sent: [StorageJob] = []
     barrier.resume = { sent += $0.storage }
     #expect(barrier.admit(step(1, .probe)))

@@ -10,28 +10,28 @@ import WriteAheadLog
 
 @testable import NodeRuntime
 
-@Suite("Snapshots on their way to others", .serialized, .realTime, .timeLimit(.minutes(1)))
+@Suite("Outgoing snapshot transfers", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct SnapshotTransfersTests {
   private static let chunkBytes = 64 << 10
   private static let descriptor = SnapshotDescriptor(
     position: LogPosition(term: Term(1), index: LogIndex(300)), logTime: .zero,
-    membership: ScarceDisk.membership, cluster: ClusterID(1, epoch: 1), stateHash: 7)
+    membership: FaultInjectingFileSystem.membership, cluster: ClusterID(1, epoch: 1), stateHash: 7)
 
-  // Of several pieces, and a log for whoever receives one.
+  // Writes a snapshot of several chunks, and creates the storage worker that transfers require.
   private func written(
-    on disk: ScarceDisk, _ loop: Loop
-  ) throws -> (SnapshotFile, StorageWorker<ScarceDisk>) {
+    on disk: FaultInjectingFileSystem, _ recorder: MailboxRecorder
+  ) throws -> (SnapshotFile, StorageWorker<FaultInjectingFileSystem>) {
     let options = LogOptions(segmentSize: 1 << 16, reserveSize: 0, spareLimit: 1)
     let log = try disk.newLog(options)
-    var dice = Dice(seed: 1)
+    var random = SeededRandom(seed: 1)
     var writer = try SnapshotWriter(disk, Self.descriptor)
     for _ in 0..<300 {
-      try writer.append((0..<1024).map { _ in UInt8(truncatingIfNeeded: dice.next()) }[...])
+      try writer.append((0..<1024).map { _ in UInt8(truncatingIfNeeded: random.next()) }[...])
     }
-    return (try writer.finish(), StorageWorker(log, on: disk, mailbox: loop.mailbox))
+    return (try writer.finish(), StorageWorker(log, on: disk, mailbox: recorder.mailbox))
   }
 
-  private func isOpen(_ path: String, on disk: ScarceDisk) -> Bool {
+  private func isOpen(_ path: String, on disk: FaultInjectingFileSystem) -> Bool {
     (0..<1024).contains { descriptor in
       var target = [CChar](repeating: 0, count: 4096)
       let length = readlink("/proc/self/fd/\(descriptor)", &target, target.count)
@@ -40,49 +40,52 @@ struct SnapshotTransfersTests {
     }
   }
 
-  @Test("one that a follower has whole is closed, and no byte of it is read for it any more")
+  @Test("a fully sent snapshot is closed and not read again")
   func sentWhole() async throws {
-    let (disk, loop) = (try ScarceDisk(), Loop())
-    let (file, storage) = try written(on: disk, loop)
-    let mover = SnapshotTransfers(
-      files: disk, storage: storage, mailbox: loop.mailbox, chunkBytes: Self.chunkBytes,
+    let (disk, recorder) = (try FaultInjectingFileSystem(), MailboxRecorder())
+    let (file, storage) = try written(on: disk, recorder)
+    let transfers = SnapshotTransferRunner(
+      files: disk, storage: storage, mailbox: recorder.mailbox, chunkBytes: Self.chunkBytes,
       log: Logger(label: "test"))
-    let worker = Worker<SnapshotJob>("test") { jobs, _ in for job in jobs { mover.perform(job) } }
+    let worker = WorkerThread<SnapshotJob>("test") { jobs, _ in
+      for job in jobs { transfers.perform(job) }
+    }
     func send(from offset: Int) async {
-      let before = loop.chunks.count
+      let before = recorder.chunks.count
       let send = SnapshotSend(
         to: NodeID(2), snapshot: Self.descriptor, offset: UInt64(offset))
       worker.submit([.send(send)])
-      #expect(await loop.comesToHold { $0.chunks.count == before + 1 }, "from \(offset)")
+      #expect(await recorder.waitUntil { $0.chunks.count == before + 1 }, "from \(offset)")
     }
     for offset in stride(from: 0, to: file.size, by: Self.chunkBytes) {
       await send(from: offset)
       #expect(isOpen(file.path, on: disk))
     }
-    #expect(loop.chunks.reduce(0) { $0 + $1.bytes.count } == file.size)
+    #expect(recorder.chunks.reduce(0) { $0 + $1.bytes.count } == file.size)
     await send(from: file.size)
-    #expect(loop.chunks.last?.bytes.isEmpty == true)
+    #expect(recorder.chunks.last?.bytes.isEmpty == true)
     #expect(!isOpen(file.path, on: disk))
-    // Whoever is asked again while it installs the state: what stands there is not looked at.
+    // A retry while the follower installs the snapshot must not read the file, so this corruption
+    // goes unnoticed.
     let stored = try disk.open(file.path)
     let byte = try stored.read(1, at: file.size / 2)
     try stored.write([byte[0] ^ 1][...], at: file.size / 2)
     await send(from: file.size)
-    #expect(loop.chunks.last?.bytes.isEmpty == true)
+    #expect(recorder.chunks.last?.bytes.isEmpty == true)
     await withCheckedContinuation { ended in worker.stop { ended.resume() } }
     await withCheckedContinuation { ended in storage.stop { ended.resume() } }
   }
 
-  @Test("one that a client has downloaded is closed")
+  @Test("a snapshot is closed after a client downloads it")
   func downloaded() throws {
-    let (disk, loop) = (try ScarceDisk(), Loop())
-    let (file, storage) = try written(on: disk, loop)
-    let reading = SnapshotReading(files: disk)
+    let (disk, recorder) = (try FaultInjectingFileSystem(), MailboxRecorder())
+    let (file, storage) = try written(on: disk, recorder)
+    let reader = SnapshotDownloadReader(files: disk)
     var reached = 0
     while reached < file.size {
-      let piece = try #require(
-        reading.piece(Self.descriptor.position, at: UInt64(reached), Self.chunkBytes))
-      reached += piece.bytes.count
+      let chunk = try #require(
+        reader.chunk(Self.descriptor.position, at: UInt64(reached), Self.chunkBytes))
+      reached += chunk.bytes.count
       #expect(isOpen(file.path, on: disk) == (reached < file.size))
     }
     storage.stop {}

@@ -5,14 +5,14 @@ import Testing
 
 @testable import NodeRuntime
 
-@Suite("One thread and what came meanwhile", .serialized, .realTime)
+@Suite("A worker thread that batches jobs", .serialized, .realTime)
 struct WorkerTests {
   private typealias Box<Value> = NIOLockedValueBox<Value>
 
   @Test("jobs are done in order, once, in groups of what came together")
   func order() async {
     let done = Box<[[Int]]>([])
-    let worker = Worker<Int>("test") { jobs, _ in done.withLockedValue { $0.append(jobs) } }
+    let worker = WorkerThread<Int>("test") { jobs, _ in done.withLockedValue { $0.append(jobs) } }
     for number in 0..<1000 { worker.submit([number * 2, number * 2 + 1]) }
     await withCheckedContinuation { ended in worker.stop { ended.resume() } }
     let groups = done.withLockedValue { $0 }
@@ -24,9 +24,9 @@ struct WorkerTests {
   func takeArrived() async {
     let seen = Box<[Int]>([])
     await withCheckedContinuation { (done: CheckedContinuation<Void, Never>) in
-      let worker = Worker<Int>("test") { jobs, worker in
+      let worker = WorkerThread<Int>("test") { jobs, worker in
         if jobs == [1] { worker.submit([2, 3]) }
-        seen.withLockedValue { $0 += jobs + worker.takeArrived() }
+        seen.withLockedValue { $0 += jobs + worker.takePending() }
         worker.stop { done.resume() }
       }
       worker.submit([1])
@@ -34,11 +34,11 @@ struct WorkerTests {
     #expect(seen.withLockedValue { $0 } == [1, 2, 3])
   }
 
-  @Test("stop finishes what was given, tells once, and drops what comes later")
+  @Test("stop finishes queued jobs, calls back once, and drops later jobs")
   func stop() async {
     let seen = Box<[Int]>([])
     let ends = Box(0)
-    let worker = Worker<Int>("test") { jobs, _ in seen.withLockedValue { $0 += jobs } }
+    let worker = WorkerThread<Int>("test") { jobs, _ in seen.withLockedValue { $0 += jobs } }
     worker.submit([1])
     await withCheckedContinuation { ended in
       worker.stop {
@@ -55,7 +55,7 @@ struct WorkerTests {
 
   @Test("a worker that never worked stops too")
   func idle() async {
-    let worker = Worker<Int>("test") { _, _ in }
+    let worker = WorkerThread<Int>("test") { _, _ in }
     await withCheckedContinuation { ended in worker.stop { ended.resume() } }
     #expect(worker.isStopping)
   }
@@ -63,7 +63,7 @@ struct WorkerTests {
   @Test("profiles see the thread under its name")
   func name() async {
     let name = Box("")
-    let worker = Worker<Int>("fifteen-letters") { _, _ in
+    let worker = WorkerThread<Int>("fifteen-letters") { _, _ in
       let file = open("/proc/thread-self/comm", O_RDONLY)
       var letters = [UInt8](repeating: 0, count: 16)
       let count = read(file, &letters, letters.count)
@@ -78,7 +78,7 @@ struct WorkerTests {
   @Test("a worker that has slept is woken by each job, and by nothing else")
   func sleep() async {
     let groups = Box(0)
-    let worker = Worker<CheckedContinuation<Void, Never>>("test") { jobs, _ in
+    let worker = WorkerThread<CheckedContinuation<Void, Never>>("test") { jobs, _ in
       groups.withLockedValue { $0 += 1 }
       for job in jobs { job.resume() }
     }

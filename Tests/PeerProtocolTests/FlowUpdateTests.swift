@@ -16,7 +16,7 @@ struct FlowUpdateTests {
 
   private func frame(_ opened: [Flow], closed: [Flow] = [], isWhole: Bool = false) -> PeerFrame {
     .flows(
-      FlowUpdate(term: Term(7), sequence: 3, isWhole: isWhole, opened: opened, closed: closed))
+      FlowUpdate(term: Term(7), sequence: 3, isFullUpdate: isWhole, opened: opened, closed: closed))
   }
 
   @Test("an IPv4 connection takes 8 bytes, an IPv6 connection 20, and the estimate is exact")
@@ -31,44 +31,44 @@ struct FlowUpdateTests {
 
   @Test("as many as one update may name arrive, and one more is refused")
   func limit() throws {
-    let most = try (1...Limits.flows).map { try flow($0) }
-    let full = frame(most)
+    let maximum = try (1...Limits.flows).map { try flow($0) }
+    let full = frame(maximum)
     #expect(try decoded(encoded([full])[...]) == [full])
-    // One more among the closed: the count behind the opened ones is the last field.
+    // Add one closed flow. The count of closed flows is the frame's last field.
     var writer = ByteWriter()
     full.write(to: &writer)
     let body = Array(writer.bytes.dropFirst(FrameFormat.headerSize).dropLast(4))
     let more = body + [1, 0, 0, 0] + [UInt8](repeating: 0, count: 8)
-    #expect(throws: PeerFault.malformed(.flows, .tooLong(length: 1, limit: 0))) {
+    #expect(throws: PeerError.malformed(.flows, .tooLong(length: 1, limit: 0))) {
       try PeerFrame(RawFrame(kind: .flows, body: more[...]))
     }
   }
 
-  @Test("a whole update that closes something is refused: before it there is nothing")
-  func wholeCloses() throws {
+  @Test("a full update with closed flows is rejected")
+  func fullUpdateWithClosedFlows() throws {
     var writer = ByteWriter()
     frame([], closed: [try flow(1)]).write(to: &writer)
     var body = Array(writer.bytes.dropFirst(FrameFormat.headerSize))
     body[16] = 1
-    #expect(throws: PeerFault.malformed(.flows, .tooLong(length: 1, limit: 0))) {
+    #expect(throws: PeerError.malformed(.flows, .tooLong(length: 1, limit: 0))) {
       try PeerFrame(RawFrame(kind: .flows, body: body[...]))
     }
   }
 
-  @Test("a connection at a place that is not listed is refused")
-  func unknownPlace() throws {
+  @Test("a flow with an unlisted local endpoint is rejected")
+  func unknownEndpoint() throws {
     var writer = ByteWriter()
     frame([try flow(1)]).write(to: &writer)
     var body = Array(writer.bytes.dropFirst(FrameFormat.headerSize))
-    // Head of 17, one place of 4 + 7, the count of 4.
+    // Skip the header (17 bytes), the endpoint list (4 + 7) and the flow count (4).
     #expect(body[32] == 0)
     body[32] = 1
-    #expect(throws: PeerFault.malformed(.flows, .unknown("place", value: 1))) {
+    #expect(throws: PeerError.malformed(.flows, .unknown("place", value: 1))) {
       try PeerFrame(RawFrame(kind: .flows, body: body[...]))
     }
   }
 
-  @Test("an update waits behind entries, never before a heartbeat")
+  @Test("an update is bulk traffic, so it never delays a heartbeat")
   func frameClass() throws {
     #expect(frame([try flow(1)]).frameClass == .bulk)
     #expect(frame([try flow(1)]).channel == .messages)

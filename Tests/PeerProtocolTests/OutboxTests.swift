@@ -4,17 +4,17 @@ import PeerProtocol
 import RaftTypes
 import Testing
 
-/// The policy in its plainest form: whole arrays, everything counted anew.
-private struct DumbOutbox {
-  var prompt: [PeerFrame] = []
+/// A naive model of the outbox policy that recomputes all sizes on every call.
+private struct ReferenceOutbox {
+  var urgent: [PeerFrame] = []
   var heavy: [PeerFrame] = []
 
   mutating func offer(_ frame: PeerFrame) -> Bool {
     let waiting = heavy.filter { $0.frameClass == frame.frameClass }
     let bytes = waiting.reduce(frame.estimatedSize) { $0 + $1.estimatedSize }
     switch frame.frameClass {
-    case .prompt:
-      prompt = (prompt + [frame]).suffix(Limits.promptFrames)
+    case .priority:
+      urgent = (urgent + [frame]).suffix(Limits.priorityFrames)
       return true
     case .bulk:
       if bytes > Limits.bulkBytes { return false }
@@ -26,7 +26,7 @@ private struct DumbOutbox {
   }
 
   mutating func next() -> PeerFrame? {
-    if !prompt.isEmpty { return prompt.removeFirst() }
+    if !urgent.isEmpty { return urgent.removeFirst() }
     return heavy.isEmpty ? nil : heavy.removeFirst()
   }
 }
@@ -45,7 +45,7 @@ struct OutboxTests {
           commit: .zero)))
   }
 
-  private func beat(_ round: UInt64) -> PeerFrame {
+  private func heartbeat(_ round: UInt64) -> PeerFrame {
     raft(.heartbeat(Heartbeat(round: round, commit: .zero)))
   }
 
@@ -54,28 +54,28 @@ struct OutboxTests {
   }
 
   @Test("every offer and every frame agree with a plain model over random traffic")
-  func oracle() {
-    var dice = Dice(seed: 30)
+  func matchesModel() {
+    var random = SeededRandom(seed: 30)
     for _ in 0..<5 {
       var outbox = Outbox()
-      var model = DumbOutbox()
+      var model = ReferenceOutbox()
       for step in 0..<3000 as Range<UInt64> {
-        switch dice.below(8) {
+        switch random.below(8) {
         case 0...3:
           let frame =
-            switch dice.below(4) {
-            case 0: bulk(step, Self.large.prefix(Int(dice.below(5 << 20))))
-            case 1: call(step, Self.large.prefix(Int(dice.below(5 << 20))))
-            default: beat(step)
+            switch random.below(4) {
+            case 0: bulk(step, Self.large.prefix(Int(random.below(5 << 20))))
+            case 1: call(step, Self.large.prefix(Int(random.below(5 << 20))))
+            default: heartbeat(step)
             }
           #expect(outbox.offer(frame) == model.offer(frame))
-        case 4 where dice.chance(1, in: 100):
+        case 4 where random.chance(1, in: 100):
           #expect(outbox.drain() == model.heavy.filter { $0.frameClass == .call })
-          model = DumbOutbox()
+          model = ReferenceOutbox()
         default: #expect(outbox.next() == model.next())
         }
-        #expect(outbox.count == model.prompt.count + model.heavy.count)
-        #expect(outbox.heavyBytes == model.heavy.reduce(0) { $0 + $1.estimatedSize })
+        #expect(outbox.count == model.urgent.count + model.heavy.count)
+        #expect(outbox.queuedDataBytes == model.heavy.reduce(0) { $0 + $1.estimatedSize })
       }
     }
   }
@@ -84,18 +84,20 @@ struct OutboxTests {
   func promptFirst() {
     var outbox = Outbox()
     for index in 0..<3 as Range<UInt64> { #expect(outbox.offer(bulk(index)) == true) }
-    #expect(outbox.offer(beat(1)) == true)
-    #expect(outbox.next() == beat(1))
+    #expect(outbox.offer(heartbeat(1)) == true)
+    #expect(outbox.next() == heartbeat(1))
     #expect(outbox.next() == bulk(0))
   }
 
-  @Test("a full prompt lane gives up its oldest frame and counts it")
+  @Test("a full priority queue drops its oldest frame and counts it")
   func promptOverflow() {
     var outbox = Outbox()
-    for round in 0...UInt64(Limits.promptFrames) { #expect(outbox.offer(beat(round)) == true) }
-    #expect(outbox.count == Limits.promptFrames)
-    #expect(outbox.counters.droppedPrompt == 1)
-    #expect(outbox.next() == beat(1))
+    for round in 0...UInt64(Limits.priorityFrames) {
+      #expect(outbox.offer(heartbeat(round)) == true)
+    }
+    #expect(outbox.count == Limits.priorityFrames)
+    #expect(outbox.counters.droppedPriority == 1)
+    #expect(outbox.next() == heartbeat(1))
   }
 
   @Test("bulk beyond its bytes is dropped newest first, counted, and takes no room from the rest")
@@ -105,9 +107,9 @@ struct OutboxTests {
     while outbox.offer(bulk(UInt64(taken))) { taken += 1 }
     #expect(taken == Limits.bulkBytes / bulk(0).estimatedSize)
     #expect(outbox.counters.droppedBulk == 1)
-    #expect(outbox.offer(beat(1)) == true)
+    #expect(outbox.offer(heartbeat(1)) == true)
     #expect(outbox.offer(call(1)) == true)
-    #expect(outbox.heavyBytes <= Limits.bulkBytes + Limits.callBytes)
+    #expect(outbox.queuedDataBytes <= Limits.bulkBytes + Limits.callBytes)
   }
 
   @Test("responses to forwarded requests have more room than requests, but none exceeds a frame")
@@ -121,19 +123,19 @@ struct OutboxTests {
     #expect(taken == 51)
   }
 
-  @Test("pitfall 60: a call is refused at the door or stays, and is never dropped later")
+  @Test("pitfall 60: a call is rejected when offered, or never dropped")
   func callsAreKept() {
     var outbox = Outbox()
     var taken: [UInt64] = []
     for id in 0..<UInt64(Limits.callFrames + 5) where outbox.offer(call(id)) { taken.append(id) }
     #expect(taken.count == Limits.callFrames)
     #expect(outbox.counters.refusedCalls == 5)
-    for round in 0..<5000 as Range<UInt64> { _ = outbox.offer(beat(round)) }
-    var left: [UInt64] = []
+    for round in 0..<5000 as Range<UInt64> { _ = outbox.offer(heartbeat(round)) }
+    var sent: [UInt64] = []
     while let frame = outbox.next() {
-      if case .forward(let call) = frame { left.append(call.id) }
+      if case .forward(let call) = frame { sent.append(call.id) }
     }
-    #expect(left == taken)
+    #expect(sent == taken)
   }
 
   @Test("the largest frame fits into an empty outbox")
@@ -151,11 +153,11 @@ struct OutboxTests {
     for id in 0..<4 as Range<UInt64> {
       _ = outbox.offer(call(id))
       _ = outbox.offer(bulk(id, [1]))
-      _ = outbox.offer(beat(id))
+      _ = outbox.offer(heartbeat(id))
     }
     for _ in 0..<5 { _ = outbox.next() }
     #expect(outbox.drain() == [call(1), call(2), call(3)])
     #expect(outbox.isEmpty)
-    #expect(outbox.heavyBytes == 0)
+    #expect(outbox.queuedDataBytes == 0)
   }
 }

@@ -9,7 +9,7 @@ import Testing
 struct PeerFrameTests {
   @Test("every kind of frame comes back as it was sent")
   func roundTrip() throws {
-    var samples = Samples(seed: 1)
+    var samples = RandomFrameGenerator(seed: 1)
     for _ in 0..<200 {
       let sent = samples.everyKind()
       #expect(try decoded(encoded(sent)[...]) == sent)
@@ -18,9 +18,9 @@ struct PeerFrameTests {
 
   @Test("an estimated size is never exceeded but by memberships")
   func estimate() {
-    var samples = Samples(seed: 2)
+    var samples = RandomFrameGenerator(seed: 2)
     for _ in 0..<200 {
-      for kind in 0..<Samples.messageKinds where kind != 9 {
+      for kind in 0..<RandomFrameGenerator.messageKinds where kind != 9 {
         let frame = samples.envelope(kind)
         if case .raft(let envelope) = frame, case .append(let append) = envelope.message,
           append.entries.contains(where: \.carriesMembership)
@@ -37,14 +37,14 @@ struct PeerFrameTests {
   }
 
   @Test(
-    "snapshot chunks and pieces travel on a connection of their own, and so does a last word")
+    "snapshot chunks and release notices use their own connections")
   func channels() {
-    var samples = Samples(seed: 3)
+    var samples = RandomFrameGenerator(seed: 3)
     for (kind, frame) in samples.everyKind().enumerated() {
-      let isPiece = if case .pieceReply = frame { true } else { false }
-      let isLastWord = if case .addressReleased = frame { true } else { false }
-      let usual: ChannelKind = isLastWord ? .guarded : .messages
-      #expect(frame.channel == (kind == 9 || isPiece ? .snapshot : usual), "\(frame)")
+      let isChunk = if case .chunkReply = frame { true } else { false }
+      let isReleaseNotice = if case .addressReleased = frame { true } else { false }
+      let usual: ChannelKind = isReleaseNotice ? .guarded : .messages
+      #expect(frame.channel == (kind == 9 || isChunk ? .snapshot : usual), "\(frame)")
     }
   }
 
@@ -58,7 +58,7 @@ struct PeerFrameTests {
           position: LogPosition(term: Term(1), index: LogIndex(1)), logTime: .zero,
           payload: .snapshotMark)
       ], commit: .zero)
-    #expect(raft(.append(empty)).frameClass == .prompt)
+    #expect(raft(.append(empty)).frameClass == .priority)
     #expect(raft(.append(full)).frameClass == .bulk)
   }
 
@@ -76,15 +76,15 @@ struct PeerFrameTests {
       Issue.record("no append came back")
       return
     }
-    var places: [UInt] = []
+    var addresses: [UInt] = []
     for entry in got.entries {
       guard case .command(let bytes) = entry.payload else { continue }
-      bytes.withUnsafeBytes { places.append(UInt(bitPattern: $0.baseAddress)) }
+      bytes.withUnsafeBytes { addresses.append(UInt(bitPattern: $0.baseAddress)) }
     }
-    // One entry's header lies between the payloads and nothing else: they are slices of one block.
+    // The payloads are exactly one entry header apart, so they are slices of one buffer.
     let step = UInt(100_000 + EntryFormat.headerSize)
-    #expect(places.count == 3)
-    #expect(zip(places, places.dropFirst()).allSatisfy { $1 - $0 == step })
+    #expect(addresses.count == 3)
+    #expect(zip(addresses, addresses.dropFirst()).allSatisfy { $1 - $0 == step })
   }
 }
 

@@ -3,7 +3,7 @@ import PeerProtocol
 import RaftTypes
 import Testing
 
-@Suite("Frames of repair")
+@Suite("Repair frames")
 struct RepairFrameTests {
   private func position(_ index: UInt64) -> LogPosition {
     LogPosition(term: Term(1), index: LogIndex(index))
@@ -13,7 +13,7 @@ struct RepairFrameTests {
     Entry(position: position(index), logTime: .zero, payload: .snapshotMark)
   }
 
-  @Test("positions and entries that repeat or fall are refused: each slot is filled once")
+  @Test("duplicate or descending positions are rejected")
   func disorder() {
     for message: Message in [
       .repairRequest(RepairRequest(wanted: [position(2), position(2)])),
@@ -22,17 +22,17 @@ struct RepairFrameTests {
       .repairReply(RepairReply(entries: [entry(2), entry(2)], absent: [])),
       .repairReply(RepairReply(entries: [entry(2), entry(1)], absent: [])),
     ] {
-      #expect(throws: PeerFault.self) { try decoded(encoded([raft(message)])[...]) }
+      #expect(throws: PeerError.self) { try decoded(encoded([raft(message)])[...]) }
     }
   }
 
-  @Test("as many positions as one question may have arrive, and one more is refused")
+  @Test("a request with the maximum number of positions decodes, and a larger one fails")
   func limit() throws {
-    let most = (1...UInt64(RepairRequest.most)).map(position)
-    let fits = raft(.repairRequest(RepairRequest(wanted: most)))
+    let maximum = (1...UInt64(RepairRequest.most)).map(position)
+    let fits = raft(.repairRequest(RepairRequest(wanted: maximum)))
     #expect(try decoded(encoded([fits])[...]) == [fits])
-    let more = most + [position(UInt64(most.count) + 1)]
-    #expect(throws: PeerFault.self) {
+    let more = maximum + [position(UInt64(maximum.count) + 1)]
+    #expect(throws: PeerError.self) {
       try decoded(encoded([raft(.repairRequest(RepairRequest(wanted: more)))])[...])
     }
   }

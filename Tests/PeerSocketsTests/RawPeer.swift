@@ -6,12 +6,12 @@ import PeerProtocol
 import RaftTypes
 import Testing
 
-/// A bare socket that says what a test wants it to say, and keeps what it hears until the end.
+/// A plain TCP client that sends arbitrary bytes and buffers everything it receives.
 struct RawPeer: Sendable {
   let channel: any Channel
   private let inbox: NIOLoopBoundBox<[UInt8]>
   /// Completes when the other end closes the connection.
-  var ended: EventLoopFuture<Void> { channel.closeFuture }
+  var closeFuture: EventLoopFuture<Void> { channel.closeFuture }
 
   /// Connects to `port` of 127.0.0.1; reads nothing by itself when `reading` is false.
   init(to port: Int, reading: Bool = true) async throws {
@@ -22,7 +22,7 @@ struct RawPeer: Sendable {
       .channelOption(.autoRead, value: reading)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          try channel.pipeline.syncOperations.addHandler(Collector(inbox))
+          try channel.pipeline.syncOperations.addHandler(ByteCollectingHandler(inbox))
         }
       }
       .connect(host: "127.0.0.1", port: port).get()
@@ -32,9 +32,10 @@ struct RawPeer: Sendable {
     try await channel.writeAndFlush(ByteBuffer(bytes: bytes)).get()
   }
 
-  /// Says hello as `node` to `expects`.
-  func greet(
-    as node: UInt64, to expects: UInt64, cluster: ClusterID = Node.cluster, disk: UInt64? = nil,
+  /// Sends a handshake hello from `node`, addressed to node `expects`.
+  func sendHello(
+    as node: UInt64, to expects: UInt64, cluster: ClusterID = TestPeerNode.cluster,
+    disk: UInt64? = nil,
     channel kind: ChannelKind = .messages
   ) async throws {
     var writer = ByteWriter()
@@ -48,17 +49,18 @@ struct RawPeer: Sendable {
     try await send(writer.bytes)
   }
 
-  /// The answer to the hello, once the other end has closed the connection.
-  func answerAfterEnd() async throws -> Handshake.Answer? {
-    try await ended.get()
+  /// Waits for the remote end to close, then returns its handshake response, or nil if it sent
+  /// none.
+  func responseAfterClose() async throws -> Handshake.Response? {
+    try await closeFuture.get()
     let bytes = try await channel.eventLoop.submit { inbox.value }.get()
     var decoder = FrameDecoder(limit: PeerProtocol.Limits.handshakeBody)
     decoder.feed(bytes[...])
-    return try decoder.next().map { try Handshake.answer($0) }
+    return try decoder.next().map { try Handshake.response($0) }
   }
 }
 
-private final class Collector: ChannelInboundHandler {
+private final class ByteCollectingHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   private let inbox: NIOLoopBoundBox<[UInt8]>
 
@@ -73,21 +75,21 @@ private final class Collector: ChannelInboundHandler {
   }
 }
 
-/// A listener that accepts connections, welcomes a hello as `node` and then never reads again.
-final class SilentPeer: Sendable {
+/// A listener that accepts every handshake as `node` but never reads from its connections.
+final class NonReadingPeer: Sendable {
   let port: Int
   private let listener: any Channel
 
   init(as node: UInt64) async throws {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let identity = Handshake.Identity(
-      cluster: Node.cluster, node: NodeID(node), incarnation: DiskIncarnation(node))
+      cluster: TestPeerNode.cluster, node: NodeID(node), incarnation: DiskIncarnation(node))
     listener = try await ServerBootstrap(group: loop)
       .childChannelOption(.autoRead, value: false)
       .childChannelOption(.socketOption(.so_rcvbuf), value: 8192)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          try channel.pipeline.syncOperations.addHandler(Welcome(identity))
+          try channel.pipeline.syncOperations.addHandler(HandshakeAcceptingHandler(identity))
         }
       }
       .bind(host: "127.0.0.1", port: 0).get()
@@ -97,7 +99,7 @@ final class SilentPeer: Sendable {
   func close() async throws { try await listener.close() }
 }
 
-private final class Welcome: ChannelInboundHandler {
+private final class HandshakeAcceptingHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   private let identity: Handshake.Identity
 
@@ -106,7 +108,7 @@ private final class Welcome: ChannelInboundHandler {
   func channelActive(context: ChannelHandlerContext) {
     var writer = ByteWriter()
     Handshake.write(.welcome(.first, identity), to: &writer)
-    // The hello need not be read: the answer may already be on its way.
+    // The response can be sent without reading the hello first.
     context.channel.writeAndFlush(ByteBuffer(bytes: writer.bytes), promise: nil)
   }
 }

@@ -4,15 +4,17 @@ import TestTraits
 import Testing
 import WriteAheadLog
 
-@Suite("One process a data directory", .serialized, .realTime)
+@Suite("Data directory lock", .serialized, .realTime)
 struct DirectoryLockTests {
   @Test("a second lock on a directory is refused and names the holder")
   func exclusive() throws {
     try TemporaryDirectory.use { root in
       let lock = try DirectoryLock(directory: root)
-      let fault = #expect(throws: LockFault.self) { _ = try DirectoryLock(directory: root) }
+      let lockError = #expect(throws: DirectoryLockError.self) {
+        _ = try DirectoryLock(directory: root)
+      }
       let holder = try #require(try DirectoryLock.holder(of: root))
-      #expect(fault == LockFault.held(directory: root, by: holder))
+      #expect(lockError == DirectoryLockError.held(directory: root, by: holder))
       guard case .owner(getpid(), getpid(), _) = holder else {
         Issue.record("\(holder) is not this process")
         return
@@ -21,7 +23,7 @@ struct DirectoryLockTests {
     }
   }
 
-  @Test("a lock that was let go names nobody and can be taken again")
+  @Test("a released lock has no holder and can be acquired again")
   func released() throws {
     try TemporaryDirectory.use { root in
       #expect(try DirectoryLock.holder(of: root) == nil)
@@ -31,16 +33,16 @@ struct DirectoryLockTests {
     }
   }
 
-  @Test("a directory that was copied says so to the next node, and to that one alone")
+  @Test("a copied directory is detected once, at the next node start")
   func copied() throws {
-    // The births of the directory that the nodes see one after another; nil: one that only looks
-    // takes nothing away from the next.
-    let births: [UInt64?] = [nil, 7, 7, nil, 8, 8, 0]
+    // The directory's creation time at each successive start. A nil entry locks without checking
+    // it, and must not affect the next check.
+    let birthTimes: [UInt64?] = [nil, 7, 7, nil, 8, 8, 0]
     var found: [Bool] = []
     try TemporaryDirectory.use { root in
-      for birth in births {
+      for birthTime in birthTimes {
         let lock =
-          if let birth { try DirectoryLock(directory: root, birth: { _ in birth }) } else {
+          if let birthTime { try DirectoryLock(directory: root, birth: { _ in birthTime }) } else {
             try DirectoryLock(directory: root)
           }
         found.append(lock.isCopied)
@@ -49,8 +51,8 @@ struct DirectoryLockTests {
     #expect(found == [false, false, false, false, true, false, false])
   }
 
-  @Test("looking at a lock does not keep a node from taking it")
-  func looking() async throws {
+  @Test("querying the holder does not prevent acquiring the lock")
+  func concurrentQuery() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       let root = try TemporaryDirectory.make()
       defer { TemporaryDirectory.remove(root) }
@@ -61,10 +63,10 @@ struct DirectoryLockTests {
     }
   }
 
-  @Test("the number in the file names nobody: who locked it does, whatever stands there")
-  func writtenNumber() throws {
+  @Test("the holder is determined by the lock, not by the PID in the file")
+  func stalePID() throws {
     try TemporaryDirectory.use { root in
-      // As a node in a container leaves it: 1 is another process here.
+      // A node in a container writes PID 1, which is a different process in this namespace.
       let file = open(root + "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o644)
       defer { close(file) }
       #expect(write(file, "1\n", 2) == 2)
@@ -78,10 +80,10 @@ struct DirectoryLockTests {
     }
   }
 
-  @Test("a held directory is told with the process to end")
+  @Test("the error names the process that holds the lock")
   func message() {
     let holder = LockHolder.owner(pid: 4711, own: 7, program: "kvnode")
-    let fault = LockFault.held(directory: "/data/n1", by: holder)
-    #expect("\(fault)" == "data directory /data/n1 is in use by process 4711 (kvnode)")
+    let lockError = DirectoryLockError.held(directory: "/data/n1", by: holder)
+    #expect("\(lockError)" == "data directory /data/n1 is in use by process 4711 (kvnode)")
   }
 }

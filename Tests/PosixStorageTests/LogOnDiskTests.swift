@@ -40,29 +40,29 @@ struct LogOnDiskTests {
         try log.append(entries(first...first + 9))
         try log.sync()
       }
-      try log.saveBallot(Ballot(term: Term(4), vote: NodeID(2)))
+      try log.saveBallot(HardState(term: Term(4), vote: NodeID(2)))
       let (_, recovery) = try #require(try open(files))
       #expect(recovery.slots == entries(1...400).map(LogSlot.entry))
-      #expect(recovery.ballot == Ballot(term: Term(4), vote: NodeID(2)))
+      #expect(recovery.ballot == HardState(term: Term(4), vote: NodeID(2)))
       #expect(recovery.notes.isEmpty)
     }
   }
 
-  @Test("an ordered spare is made on another thread and used")
+  @Test("a spare segment can be preallocated on another thread")
   func spare() async throws {
     let root = try TemporaryDirectory.make()
     defer { TemporaryDirectory.remove(root) }
     let files = PosixFileSystem(root: root)
     try WriteAheadLog.format(files, identity, genesis: nil, options)
     let (log, _) = try #require(try open(files))
-    let order = try #require(log.orderSpare())
-    let made = try await Task.detached {
-      var made = 0
-      try order.carryOut(on: files) { made += $0 }
-      return made
+    let job = try #require(log.orderSpare())
+    let allocated = try await Task.detached {
+      var allocated = 0
+      try job.carryOut(on: files) { allocated += $0 }
+      return allocated
     }.value
-    #expect(made == options.segmentSize)
-    log.ended(order, isDone: true)
+    #expect(allocated == options.segmentSize)
+    log.ended(job, isDone: true)
     #expect(log.orderSpare() == nil)
     try log.append(entries(1...90))
     try log.sync()
@@ -78,13 +78,13 @@ struct LogOnDiskTests {
       let (log, _) = try #require(try open(files))
       try log.append(entries(1...3))
       try log.sync()
-      var trouble = 0
+      var problems = 0
       var found = 0
       try LogInspection(PosixFileSystem(root: root, access: .readOnly)).run { finding in
         found += 1
-        if finding.isTrouble { trouble += 1 }
+        if finding.isTrouble { problems += 1 }
       }
-      #expect(found == 4 && trouble == 0)
+      #expect(found == 4 && problems == 0)
     }
   }
 }

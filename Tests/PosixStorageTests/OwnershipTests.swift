@@ -3,7 +3,7 @@ import PosixStorage
 import Testing
 
 @Suite(
-  "What root makes for a node belongs to the node's user",
+  "Files that root creates for a node belong to the node's user",
   .enabled(if: geteuid() == 0, "needs root to give files away"))
 struct OwnershipTests {
   private func owner(_ path: String) -> [UInt32] {
@@ -11,8 +11,8 @@ struct OwnershipTests {
     return lstat(path, &status) == 0 ? [status.st_uid, status.st_gid] : []
   }
 
-  @Test("files, directories, the lock and what lies below, whoever made the directory")
-  func follows() throws {
+  @Test("files, directories and the lock inherit the parent directory's owner")
+  func inheritsOwner() throws {
     try TemporaryDirectory.use { root in
       try #require(chown(root, 12_345, 23_456) == 0)
       let files = PosixFileSystem(root: root + "/a/n1")
@@ -27,8 +27,8 @@ struct OwnershipTests {
     }
   }
 
-  @Test("in a directory of root's all stays root's")
-  func own() throws {
+  @Test("files in a root-owned directory stay owned by root")
+  func rootOwnedDirectory() throws {
     try TemporaryDirectory.use { root in
       _ = try PosixFileSystem(root: root).create("identity")
       #expect(owner(root + "/identity") == [0, getegid()])

@@ -33,24 +33,24 @@ struct PosixFileSystemTests {
       var status = stat()
       #expect(stat("\(root)/a", &status) == 0)
       #expect(Int(status.st_blocks) * 512 >= size)
-      // The page cache is passed while the zeros are written, and not later.
+      // Direct I/O is used only for zero-filling, so a later unaligned write must work.
       try file.write([1, 2], at: 4095)
       #expect(try file.read(4, at: 4094) == [0, 1, 2, 0])
     }
   }
 
-  // As long as it takes several steps.
-  private func large(_ files: PosixFileSystem) throws -> Int {
+  // Creates a file large enough to need several truncation steps, and returns its size.
+  private func createLargeFile(_ files: PosixFileSystem) throws -> Int {
     let size = 40 << 20
     try files.create("a").allocate(size)
     return size
   }
 
-  @Test("a large file that nobody has open gives its blocks back before it goes")
-  func givesBack() throws {
+  @Test("a large unopened file is truncated incrementally before removal")
+  func releasesBlocks() throws {
     try TemporaryDirectory.use { root in
       let files = PosixFileSystem(root: root)
-      let size = try large(files)
+      let size = try createLargeFile(files)
       try files.giveBackBlocks(of: "a")
       let left = try files.open("a").size()
       #expect(left > 0 && left < size / 2)
@@ -60,11 +60,11 @@ struct PosixFileSystemTests {
     }
   }
 
-  @Test("a file that somebody still reads keeps its bytes")
-  func keepsWhatIsRead() throws {
+  @Test("an open file is not truncated")
+  func keepsOpenFile() throws {
     try TemporaryDirectory.use { root in
       let files = PosixFileSystem(root: root)
-      let size = try large(files)
+      let size = try createLargeFile(files)
       let reader = try files.open("a")
       try files.giveBackBlocks(of: "a")
       #expect(try files.open("a").size() == size)
@@ -73,11 +73,11 @@ struct PosixFileSystemTests {
     }
   }
 
-  @Test("a file that has another name besides, a backup's, keeps its bytes")
-  func keepsWhatIsLinked() throws {
+  @Test("a file with another hard link is not truncated")
+  func keepsHardLinkedFile() throws {
     try TemporaryDirectory.use { root in
       let files = PosixFileSystem(root: root)
-      let size = try large(files)
+      let size = try createLargeFile(files)
       #expect(link("\(root)/a", "\(root)/backup") == 0)
       try files.giveBackBlocks(of: "a")
       try files.remove("a")
@@ -85,8 +85,8 @@ struct PosixFileSystemTests {
     }
   }
 
-  @Test("who is in no hurry may rest between runs of zeros, which the disk has by then")
-  func allocatesAtLeisure() throws {
+  @Test("allocation calls the throttle after writing each run of zeros")
+  func throttledAllocation() throws {
     try TemporaryDirectory.use { root in
       let size = (3 << 20) + 4096
       let files = PosixFileSystem(root: root)
@@ -105,8 +105,8 @@ struct PosixFileSystemTests {
     }
   }
 
-  @Test("what does not end with a sector is zeroed through the page cache", arguments: [1, 4097])
-  func allocatesOddly(beyond: Int) throws {
+  @Test("an unaligned size is zero-filled through the page cache", arguments: [1, 4097])
+  func unalignedAllocation(beyond: Int) throws {
     try TemporaryDirectory.use { root in
       let size = (1 << 20) + beyond
       let file = try PosixFileSystem(root: root).create("a")
@@ -133,23 +133,23 @@ struct PosixFileSystemTests {
     }
   }
 
-  @Test("each refusal has its own fault")
-  func faults() throws {
+  @Test("each failure maps to a specific error")
+  func errors() throws {
     try TemporaryDirectory.use { root in
       let files = PosixFileSystem(root: root)
       _ = try files.create("a")
-      #expect(throws: FileFault.exists(path: "a")) { _ = try files.create("a") }
-      #expect(throws: FileFault.notFound(path: "b")) { _ = try files.open("b") }
-      #expect(throws: FileFault.notFound(path: "b")) { try files.remove("b") }
-      #expect(throws: FileFault.notFound(path: "b")) { try files.rename("b", to: "c") }
-      #expect(throws: FileFault.notFound(path: "d")) { _ = try files.list("d") }
+      #expect(throws: FileSystemError.exists(path: "a")) { _ = try files.create("a") }
+      #expect(throws: FileSystemError.notFound(path: "b")) { _ = try files.open("b") }
+      #expect(throws: FileSystemError.notFound(path: "b")) { try files.remove("b") }
+      #expect(throws: FileSystemError.notFound(path: "b")) { try files.rename("b", to: "c") }
+      #expect(throws: FileSystemError.notFound(path: "d")) { _ = try files.list("d") }
     }
   }
 
-  @Test("a full device is told from a broken one")
+  @Test("a full device is distinguished from an I/O error")
   func noSpace() throws {
     let files = PosixFileSystem(root: "/dev")
-    #expect(throws: FileFault.noSpace(path: "full")) {
+    #expect(throws: FileSystemError.noSpace(path: "full")) {
       try files.open("full").write([1], at: 0)
     }
   }
@@ -159,7 +159,7 @@ struct PosixFileSystemTests {
     try TemporaryDirectory.use { root in
       _ = try PosixFileSystem(root: root).create("a")
       let file = try PosixFileSystem(root: root, access: .readOnly).open("a")
-      #expect(throws: FileFault.io(path: "a", operation: "pwrite", code: EBADF)) {
+      #expect(throws: FileSystemError.io(path: "a", operation: "pwrite", code: EBADF)) {
         try file.write([1], at: 0)
       }
     }

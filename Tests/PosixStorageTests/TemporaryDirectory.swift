@@ -2,18 +2,18 @@ import Glibc
 import PosixStorage
 import WriteAheadLog
 
-/// Directories that tests work in.
+/// Creates and removes scratch directories for tests.
 enum TemporaryDirectory {
-  struct Unmade: Error { let code: Int32 }
+  struct CreationError: Error { let code: Int32 }
 
-  /// A new, empty directory.
+  /// Creates an empty directory and returns its path.
   static func make() throws -> String {
     var template = Array("/tmp/quoin-storage-XXXXXX".utf8CString)
-    guard let made = mkdtemp(&template) else { throw Unmade(code: errno) }
-    return String(cString: made)
+    guard let path = mkdtemp(&template) else { throw CreationError(code: errno) }
+    return String(cString: path)
   }
 
-  /// Removes a directory with its files and their directories.
+  /// Removes a directory recursively.
   static func remove(_ root: String) {
     let files = PosixFileSystem(root: root)
     for name in (try? files.list("")) ?? [] {
@@ -22,7 +22,7 @@ enum TemporaryDirectory {
     rmdir(root)
   }
 
-  /// Runs `body` on a directory that is gone afterwards.
+  /// Runs `body` with a new directory, then removes the directory.
   static func use(_ body: (String) throws -> Void) throws {
     let root = try make()
     defer { remove(root) }

@@ -6,11 +6,11 @@ import Testing
 
 @Suite("When backup.command runs", .serialized, .realTime, .timeLimit(.minutes(1)))
 struct BackupCommandTests {
-  private typealias Version = BackupCommand.Version
+  private typealias Version = BackupCommandRunner.Version
 
-  /// Polls at that second until no run is under way; returns whether `version` was copied.
+  /// Polls at time `second` until the command is idle. Returns whether `version` was copied.
   private func copies(
-    _ command: inout BackupCommand, _ version: Version, at second: Int64
+    _ command: inout BackupCommandRunner, _ version: Version, at second: Int64
   ) async throws -> Bool {
     repeat {
       command.poll(version, now: .uptimeNanoseconds(0) + .seconds(second))
@@ -19,9 +19,9 @@ struct BackupCommandTests {
     return command.abandon(version) == nil
   }
 
-  @Test("at once for new files; for heartbeats alone ever more seldom")
+  @Test("immediately for new files, and with exponential backoff for heartbeats alone")
   func idle() async throws {
-    var command = BackupCommand("/bin/true", directory: "/")
+    var command = BackupCommandRunner("/bin/true", directory: "/")
     var runs: [Int64] = []
     for step in 1...20 {
       let (version, second) = (
@@ -34,10 +34,10 @@ struct BackupCommandTests {
 
   @Test("a command that keeps failing delays a stop by three attempts, and is reported")
   func failing() async throws {
-    var command = BackupCommand("/bin/false", directory: "/")
+    var command = BackupCommandRunner("/bin/false", directory: "/")
     let version = Version(files: 1)
     #expect(try await !copies(&command, version, at: 10))
-    command.hurry(version, now: .uptimeNanoseconds(0) + .seconds(10))
+    command.beginShutdown(version, now: .uptimeNanoseconds(0) + .seconds(10))
     var finished: [Bool] = []
     for second: Int64 in 11...13 {
       _ = try await copies(&command, version, at: second)

@@ -59,7 +59,7 @@ final class BootstrapTests {
     return KeyValueClient(configuration)
   }
 
-  /// Waits until `count` members vote, each on the disk that it has now.
+  /// Waits until `count` voters are reachable and have data.
   private func waitForVoters(_ count: Int) async throws {
     let cluster = try client(2)
     for _ in 0..<300 {
@@ -71,7 +71,7 @@ final class BootstrapTests {
     Issue.record("there are no \(count) voters with data")
   }
 
-  @Test("all founders found one cluster; wiped and added replicas join it")
+  @Test("the founders bootstrap one cluster; wiped and added replicas join it")
   func founding() async throws {
     try await start(3, 1, 4)
     try await Task.sleep(for: .seconds(1))
@@ -92,7 +92,7 @@ final class BootstrapTests {
     #expect(try await client(1).status().cluster == cluster)
     #expect(try await client(1).get("k")?.valueText == "v")
 
-    // Without a quorum, empty volumes neither join nor found.
+    // Without a quorum, nodes with empty volumes neither join nor bootstrap a cluster.
     try await wipe(1, 3, 4)
     try await start(1, 3)
     try await Task.sleep(for: .seconds(2))
@@ -100,7 +100,7 @@ final class BootstrapTests {
     try await wipe(1, 2, 3)
   }
 
-  @Test("a replica with another secret founds nothing")
+  @Test("a replica with a different secret prevents the bootstrap")
   func otherSecret() async throws {
     let other = ClusterSecret(directory + "/other")
     _ = try other.create()

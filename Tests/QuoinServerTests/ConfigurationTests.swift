@@ -12,7 +12,7 @@ import Testing
 
 @Suite("Configuration of kvnode")
 struct ConfigurationTests {
-  private static let whole = """
+  private static let fullConfig = """
     node:
       id: 7
       data: /tmp/quoin/7
@@ -40,18 +40,18 @@ struct ConfigurationTests {
     return result
   }
 
-  private func fault(
+  private func errorMessage(
     _ text: String?, _ flags: [String] = [], _ environment: [String: String] = [:]
   ) -> String {
-    let error = #expect(throws: ConfigurationFault.self) {
+    let error = #expect(throws: ConfigurationError.self) {
       try load(text, flags, environment)
     }
     return error.map { "\($0)" } ?? "nothing"
   }
 
-  @Test("a file says everything")
+  @Test("all settings are read from a file")
   func file() throws {
-    let configuration = try load(Self.whole)
+    let configuration = try load(Self.fullConfig)
     #expect(configuration.id == NodeID(7))
     #expect(configuration.data == "/tmp/quoin/7")
     #expect(configuration.client == Endpoint("127.0.0.1:7387"))
@@ -64,7 +64,7 @@ struct ConfigurationTests {
   @Test("a flag wins over the environment, the environment over the file")
   func precedence() throws {
     let environment = ["QUOIN_NODE_ID": "8", "QUOIN_PROFILE": "lan-fast"]
-    let configuration = try load(Self.whole, ["--node-id", "9"], environment)
+    let configuration = try load(Self.fullConfig, ["--node-id", "9"], environment)
     #expect(configuration.id == NodeID(9))
     #expect(configuration.consensus == .lanFast)
     #expect(configuration.logLevel == .debug)
@@ -74,7 +74,7 @@ struct ConfigurationTests {
     "lease reads are off unless asked for",
     arguments: [("", false), ("off", false), ("on", true), ("'on'", true)])
   func leaseReads(_ word: String, _ expected: Bool) throws {
-    let text = word.isEmpty ? Self.whole : Self.whole + "\nreads:\n  lease: \(word)"
+    let text = word.isEmpty ? Self.fullConfig : Self.fullConfig + "\nreads:\n  lease: \(word)"
     #expect(try load(text).consensus.leaseReads == expected)
   }
 
@@ -97,9 +97,9 @@ struct ConfigurationTests {
     #expect(byEnvironment.id == NodeID(2) && byEnvironment.data == "/tmp/b")
   }
 
-  @Test("mode none keeps the address in the file, and this node off it")
+  @Test("mode none disables the VIP although the file has an address")
   func noAddress() throws {
-    #expect(try load(Self.whole, ["--vip-mode", "none"]).virtualAddress == .none)
+    #expect(try load(Self.fullConfig, ["--vip-mode", "none"]).virtualAddress == .none)
   }
 
   @Test(
@@ -117,85 +117,86 @@ struct ConfigurationTests {
       (["--log-format", "xml"], "text or json"),
       (["--reads-lease", "maybe"], "reads.lease: \"maybe\" is invalid; expected on or off"),
     ])
-  func unusable(_ flags: [String], _ says: String) {
-    #expect(fault(Self.whole, flags).contains(says))
+  func unusable(_ flags: [String], _ expected: String) {
+    #expect(errorMessage(Self.fullConfig, flags).contains(expected))
   }
 
   @Test("a missing key is named in all three spellings")
   func missing() {
-    let said = fault("node:\n  data: /tmp/a\n")
-    #expect(said.contains("node.id") && said.contains("--node-id"))
-    #expect(said.contains("QUOIN_NODE_ID"))
+    let message = errorMessage("node:\n  data: /tmp/a\n")
+    #expect(message.contains("node.id") && message.contains("--node-id"))
+    #expect(message.contains("QUOIN_NODE_ID"))
   }
 
-  @Test("a mistyped key or flag is refused, not passed over")
+  @Test("a mistyped key or flag is rejected")
   func mistyped() {
-    #expect(fault(Self.whole + "\nlistne:\n  client: x\n").contains("listne.client"))
-    #expect(fault(Self.whole, ["--node-idd", "3"]).contains("--node-idd"))
-    #expect(fault(Self.whole, ["stray"]).contains("stray"))
-    #expect(fault(Self.whole, ["--node-id"]).contains("--node-id needs a value"))
-    #expect(fault(Self.whole, ["--node-id="]).contains("--node-id needs a value"))
+    #expect(errorMessage(Self.fullConfig + "\nlistne:\n  client: x\n").contains("listne.client"))
+    #expect(errorMessage(Self.fullConfig, ["--node-idd", "3"]).contains("--node-idd"))
+    #expect(errorMessage(Self.fullConfig, ["stray"]).contains("stray"))
+    #expect(errorMessage(Self.fullConfig, ["--node-id"]).contains("--node-id needs a value"))
+    #expect(errorMessage(Self.fullConfig, ["--node-id="]).contains("--node-id needs a value"))
   }
 
   @Test("a comma in a flag that takes one value is part of the value")
   func comma() throws {
-    let configuration = try load(Self.whole, ["--audit-file", "/var/log/a,b.log"])
+    let configuration = try load(Self.fullConfig, ["--audit-file", "/var/log/a,b.log"])
     #expect(configuration.auditFile == "/var/log/a,b.log")
   }
 
-  @Test("a flag given twice is refused by name, also when both say the same")
+  @Test("a repeated flag is rejected, even with the same value")
   func repeated() {
     for flags in [
       ["--profile", "wan", "--profile", "wan"], ["--profile=wan", "--profile", "lan"],
       ["--node-user", "quoin", "--node-user", "quoin"],
     ] {
-      #expect(fault(Self.whole, flags).contains("is specified more than once"), "\(flags)")
+      #expect(
+        errorMessage(Self.fullConfig, flags).contains("is specified more than once"), "\(flags)")
     }
     #expect(
-      fault(nil, ["--config", "a", "--config", "b"]).contains(
+      errorMessage(nil, ["--config", "a", "--config", "b"]).contains(
         "--config is specified more than once"))
   }
 
-  @Test("a list where one value belongs is refused by name; the address may be one")
+  @Test("a list is rejected for a single-valued key, but accepted for vip.address")
   func lists() throws {
-    let listed = Self.whole.replacingOccurrences(of: "profile: wan", with: "profile: [wan]")
-    #expect(fault(listed).contains("profile must be a single value, not a list"))
-    let user = Self.whole.replacingOccurrences(of: "  id: 7", with: "  id: 7\n  user: [a, b]")
-    #expect(fault(user).contains("node.user must be a single value"))
-    let one = Self.whole.replacingOccurrences(
+    let listed = Self.fullConfig.replacingOccurrences(of: "profile: wan", with: "profile: [wan]")
+    #expect(errorMessage(listed).contains("profile must be a single value, not a list"))
+    let user = Self.fullConfig.replacingOccurrences(of: "  id: 7", with: "  id: 7\n  user: [a, b]")
+    #expect(errorMessage(user).contains("node.user must be a single value"))
+    let one = Self.fullConfig.replacingOccurrences(
       of: "address: \"127.0.0.100:7379\"", with: "address: [\"127.0.0.100:7379\"]")
     #expect(try load(one).virtualAddress.text == "127.0.0.100:7379")
-    let two = Self.whole.replacingOccurrences(
+    let two = Self.fullConfig.replacingOccurrences(
       of: "address: \"127.0.0.100:7379\"", with: "address: [\"127.0.0.1:1\", \"127.0.0.2:1\"]")
-    #expect(fault(two).contains("a single loopback address"))
+    #expect(errorMessage(two).contains("a single loopback address"))
   }
 
   @Test(
-    "names and history may be lists, as the address may", arguments: ["[24h, 1000]", "24h, 1000"])
+    "http.names and history.keep accept lists", arguments: ["[24h, 1000]", "24h, 1000"])
   func severalValues(history: String) throws {
     let lists = "\nhttp:\n  names: [kv.example.com, kv]\nhistory:\n  keep: \(history)\n"
-    let configuration = try load(Self.whole + lists)
+    let configuration = try load(Self.fullConfig + lists)
     #expect(configuration.history == HistoryLimit(age: .seconds(86_400), revisions: 1000))
   }
 
-  @Test("a name that leads to this machine alone is named as the cause")
+  @Test("a host name that resolves to loopback is reported as the cause")
   func loopbackNames() throws {
     let name = try #require(Endpoint("db1:7380"))
-    let trap = try #require(Listening.loopbackHint(name, at: IPAddress("127.0.1.1")))
-    #expect(trap.contains("db1 resolves to 127.0.1.1 on this machine"))
-    #expect(Listening.loopbackHint(name, at: IPAddress("10.0.0.1")) == nil)
+    let hint = try #require(NodeListeners.loopbackHint(name, at: IPAddress("127.0.1.1")))
+    #expect(hint.contains("db1 resolves to 127.0.1.1 on this machine"))
+    #expect(NodeListeners.loopbackHint(name, at: IPAddress("10.0.0.1")) == nil)
     for text in ["127.0.1.1:7380", "localhost:7380", "[::1]:7380"] {
       let endpoint = try #require(Endpoint(text))
-      #expect(Listening.loopbackHint(endpoint, at: IPAddress("127.0.1.1")) == nil, "\(text)")
+      #expect(NodeListeners.loopbackHint(endpoint, at: IPAddress("127.0.1.1")) == nil, "\(text)")
     }
   }
 
-  @Test("a file that is missing, huge or no YAML of keys is refused by its name")
+  @Test("a missing, oversized or malformed file is rejected, and the error names it")
   func unreadable() {
-    #expect(fault(nil, ["--config", "/nowhere/node.yaml"]).contains("/nowhere/node.yaml"))
+    #expect(errorMessage(nil, ["--config", "/nowhere/node.yaml"]).contains("/nowhere/node.yaml"))
     for text in ["just words", "- a\n- list\n", "node: [\n", "a: \"\0\"\n"] {
-      #expect(fault(text).contains("/tmp/"), "\(text)")
+      #expect(errorMessage(text).contains("/tmp/"), "\(text)")
     }
-    #expect(fault(String(repeating: "# long\n", count: 200_000)).contains("longer than"))
+    #expect(errorMessage(String(repeating: "# long\n", count: 200_000)).contains("longer than"))
   }
 }

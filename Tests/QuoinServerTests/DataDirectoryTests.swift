@@ -5,10 +5,10 @@ import Testing
 
 @testable import QuoinServer
 
-@Suite("Where a node's data is")
+@Suite("Locating the data directory")
 struct DataDirectoryTests {
-  /// Two directories, the first of a node, which holds its file.
-  private final class Places {
+  /// Two temporary directories, of which `own` contains the node's configuration file.
+  private final class TestDirectories {
     let root: String
     let own: String
     var other: String { root + "/other" }
@@ -37,49 +37,57 @@ struct DataDirectoryTests {
     }
   }
 
-  @Test("beside the file, when that lies in a node's data and names no place")
+  @Test("defaults to the configuration file's directory if that holds node data")
   func beside() throws {
-    let places = try Places()
-    #expect(throws: ConfigurationFault.self) {
-      _ = try DataDirectory.path(of: NodeID(3), named: nil, in: places.file)
+    let directories = try TestDirectories()
+    #expect(throws: ConfigurationError.self) {
+      _ = try DataDirectory.path(of: NodeID(3), configured: nil, in: directories.file)
     }
-    places.makeNode(places.own)
-    #expect(try DataDirectory.path(of: NodeID(3), named: nil, in: places.file) == places.own)
-    #expect(throws: ConfigurationFault.self) {
-      _ = try DataDirectory.path(of: NodeID(3), named: nil, in: nil)
+    directories.makeNode(directories.own)
+    #expect(
+      try DataDirectory.path(of: NodeID(3), configured: nil, in: directories.file)
+        == directories.own)
+    #expect(throws: ConfigurationError.self) {
+      _ = try DataDirectory.path(of: NodeID(3), configured: nil, in: nil)
     }
   }
 
-  @Test("beside the file, when a node that lost its data has its name yet")
+  @Test("defaults to a wiped directory if it is named after the node")
   func lost() throws {
-    let places = try Places("n3")
-    let found = try DataDirectory.path(of: NodeID(3), named: nil, in: places.file)
-    #expect(found == places.own)
-    #expect(throws: ConfigurationFault.self) {
-      _ = try DataDirectory.path(of: NodeID(4), named: nil, in: places.file)
+    let directories = try TestDirectories("n3")
+    let found = try DataDirectory.path(of: NodeID(3), configured: nil, in: directories.file)
+    #expect(found == directories.own)
+    #expect(throws: ConfigurationError.self) {
+      _ = try DataDirectory.path(of: NodeID(4), configured: nil, in: directories.file)
     }
   }
 
-  @Test("where the file says, when that lies elsewhere")
+  @Test("uses the configured path if the file is outside a data directory")
   func named() throws {
-    let places = try Places()
+    let directories = try TestDirectories()
     #expect(
-      try DataDirectory.path(of: NodeID(3), named: places.other, in: places.file) == places.other)
-    #expect(try DataDirectory.path(of: NodeID(3), named: places.own, in: places.file) == places.own)
+      try DataDirectory.path(of: NodeID(3), configured: directories.other, in: directories.file)
+        == directories.other)
+    #expect(
+      try DataDirectory.path(of: NodeID(3), configured: directories.own, in: directories.file)
+        == directories.own)
   }
 
-  @Test("a moved directory is used where it is, a copy never runs on what it was copied from")
+  @Test("a moved directory is used in place, and a copy never uses the original's data")
   func moved() throws {
-    let places = try Places()
-    places.makeNode(places.own)
+    let directories = try TestDirectories()
+    directories.makeNode(directories.own)
     #expect(
-      try DataDirectory.path(of: NodeID(3), named: places.other, in: places.file) == places.own)
-    places.makeNode(places.other)
-    let fault = #expect(throws: ConfigurationFault.self) {
-      _ = try DataDirectory.path(of: NodeID(3), named: places.other, in: places.file)
+      try DataDirectory.path(of: NodeID(3), configured: directories.other, in: directories.file)
+        == directories.own)
+    directories.makeNode(directories.other)
+    let error = #expect(throws: ConfigurationError.self) {
+      _ = try DataDirectory.path(of: NodeID(3), configured: directories.other, in: directories.file)
     }
-    #expect(fault?.description.contains("--node-data") == true)
-    // Said by a flag or the environment.
-    #expect(try DataDirectory.path(of: NodeID(3), named: places.other, in: nil) == places.other)
+    #expect(error?.description.contains("--node-data") == true)
+    // A path from a flag or the environment is used as given.
+    #expect(
+      try DataDirectory.path(of: NodeID(3), configured: directories.other, in: nil)
+        == directories.other)
   }
 }

@@ -1,9 +1,9 @@
 import Glibc
 import GuardProtocol
 
-/// The other end of a guard's socket, for a test to answer by hand. Every wait is bounded.
+/// A fake vipguard socket whose replies are sent by the test. Every wait has a timeout.
 final class FakeGuard {
-  struct Silence: Error {}
+  struct NoMessageError: Error {}
 
   let path: String
   private let listener: Int32
@@ -20,35 +20,34 @@ final class FakeGuard {
         bind(listener, $0, socklen_t(MemoryLayout<sockaddr_un>.size)) == 0
       }
     }
-    guard isBound, listen(listener, 1) == 0 else { throw Silence() }
+    guard isBound, listen(listener, 1) == 0 else { throw NoMessageError() }
   }
 
   deinit {
-    hangUp()
+    disconnect()
     close(listener)
     unlink(path)
   }
 
-  /// Waits for a kvnode.
+  /// Waits for a kvnode to connect.
   func accept() throws {
     try wait(for: listener)
     client = Glibc.accept(listener, nil, nil)
   }
 
-  /// The next request.
   func receive() throws -> GuardRequest {
     try wait(for: client)
     var buffer = [UInt8](repeating: 0, count: Limits.requestBytes)
     let count = recv(client, &buffer, buffer.count, 0)
-    guard count > 0 else { throw Silence() }
+    guard count > 0 else { throw NoMessageError() }
     return try GuardRequest(packet: buffer[..<count])
   }
 
-  /// The next request that is no last will.
-  func receiveWish() throws -> GuardRequest {
+  /// Returns the next request, skipping release notices.
+  func receiveCommand() throws -> GuardRequest {
     while true {
       let request = try receive()
-      if case .lastWill = request { continue }
+      if case .releaseNotice = request { continue }
       return request
     }
   }
@@ -58,13 +57,13 @@ final class FakeGuard {
     _ = Glibc.send(client, packet, packet.count, Int32(MSG_NOSIGNAL))
   }
 
-  func hangUp() {
+  func disconnect() {
     if client >= 0 { close(client) }
     client = -1
   }
 
   private func wait(for descriptor: Int32) throws {
     var poll = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-    guard Glibc.poll(&poll, 1, 5000) == 1 else { throw Silence() }
+    guard Glibc.poll(&poll, 1, 5000) == 1 else { throw NoMessageError() }
   }
 }

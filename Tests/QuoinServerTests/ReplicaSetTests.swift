@@ -4,14 +4,15 @@ import Testing
 
 @testable import QuoinServer
 
-@Suite("A replica's place in cluster.founders")
+@Suite("A replica's position in cluster.founders")
 struct ReplicaSetTests {
-  private func replicas(_ name: String, _ more: [String: String] = [:]) throws -> ReplicaSet? {
+  private func replicas(_ name: String, _ overrides: [String: String] = [:]) throws -> ReplicaSet? {
     let settings = [
       "cluster.founders": "q-0.peers.ns, q-1.peers.ns, q-2.peers.ns", "cluster.secret": "/secret",
       "listen.client": "0.0.0.0:1", "listen.peer": "0.0.0.0:2", "node.name": name,
     ]
-    return try ReplicaSet(ConfigurationValues(file: nil, settings: settings.merging(more) { $1 }))
+    return try ReplicaSet(
+      ConfigurationValues(file: nil, settings: settings.merging(overrides) { $1 }))
   }
 
   @Test(
@@ -32,7 +33,7 @@ struct ReplicaSetTests {
       ("q-0", ["cluster.founders": ""]), ("q-0", ["tls.members": "off"]),
     ]
     for (name, settings) in cases {
-      #expect(throws: ConfigurationFault.self, "\(name) \(settings)") {
+      #expect(throws: ConfigurationError.self, "\(name) \(settings)") {
         try replicas(name, settings)
       }
     }

@@ -6,7 +6,7 @@ import Testing
 @Suite("Security settings of kvnode")
 struct SecuritySettingsTests {
   private static let pair = ["--tls-certificate", "/c", "--tls-key", "/k"]
-  private static let cases: [([String], [EncryptionModes.Mode])] = [
+  private static let cases: [([String], [TLSModes.Mode])] = [
     ([], [.off, .both, .on]),
     (["--tls-ask", "no"], [.off, .both, .on]),
     (["--tls-ask", "required"], [.on]),
@@ -20,14 +20,14 @@ struct SecuritySettingsTests {
   ]
 
   @Test("are accepted only in the states of a cluster in which they take effect", arguments: cases)
-  func states(flags: [String], accepted: [EncryptionModes.Mode]) throws {
+  func states(flags: [String], accepted: [TLSModes.Mode]) throws {
     let node = [
       "kvnode", "--node-id", "1", "--node-data", "/tmp/quoin/1", "--listen-client", "127.0.0.1:1",
       "--listen-peer", "127.0.0.1:2",
     ]
     let settings = try NodeConfiguration.load(node + flags, environment: [:]).security
-    let found = EncryptionModes.Mode.allCases.filter { state in
-      let modes = settings.modes(wanted: EncryptionModes(clients: state, members: state))
+    let found = TLSModes.Mode.allCases.filter { state in
+      let modes = settings.modes(wanted: TLSModes(clients: state, members: state))
       return (try? settings.validate(for: modes)) != nil
     }
     #expect(found == accepted)

@@ -7,33 +7,33 @@ import RaftTypes
 import Replica
 import Testing
 
-@Suite("Every call ends with the truth about its effect")
+@Suite("Every call reports its outcome accurately")
 struct CallOutcomeTests {
   @Test("a write is answered when it is committed, not before")
   func write() {
-    var (trio, leader, _) = Trio.led()
-    let tag = trio.send(leader, .put("a", "1"))
-    #expect(trio.reply(leader, tag) == nil)
-    trio.settle()
-    #expect(trio.isWritten(leader, tag))
-    #expect(trio.stored(leader, "a") == "1")
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    let tag = replicas.send(leader, .put("a", "1"))
+    #expect(replicas.reply(leader, tag) == nil)
+    replicas.settle()
+    #expect(replicas.isWritten(leader, tag))
+    #expect(replicas.stored(leader, "a") == "1")
   }
 
   @Test("a follower passes a write on, and answers its own client")
   func forwarded() {
-    var (trio, leader, followers) = Trio.led()
-    let tag = trio.call(followers[0], .put("a", "1"))
-    #expect(trio.isWritten(followers[0], tag))
-    #expect(trio.reply(followers[0], tag)?.stamp.node == NodeID(UInt64(leader)))
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    let tag = replicas.call(followers[0], .put("a", "1"))
+    #expect(replicas.isWritten(followers[0], tag))
+    #expect(replicas.reply(followers[0], tag)?.stamp.node == NodeID(UInt64(leader)))
   }
 
   @Test("an appended write that is not confirmed in time is unknown and not to be repeated")
   func appendedTimeout() {
-    var (trio, leader, _) = Trio.led()
-    trio.isolate(leader)
-    let tag = trio.call(leader, .put("a", "1"), timeout: 200)
-    trio.pass(.milliseconds(300))
-    let error = trio.error(leader, tag)
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    replicas.isolate(leader)
+    let tag = replicas.call(leader, .put("a", "1"), timeout: 200)
+    replicas.advance(.milliseconds(300))
+    let error = replicas.error(leader, tag)
     #expect(error?.code == .timeout)
     #expect(error?.outcome == .unknown)
     #expect(error?.retryable == false)
@@ -41,185 +41,185 @@ struct CallOutcomeTests {
 
   @Test("pitfall 18: calls without a leader end with no_quorum and had no effect")
   func queuedTimeout() {
-    var trio = Trio()
-    trio.isolate(1)
-    let write = trio.call(1, .put("a", "1"), timeout: 100)
-    let read = trio.call(1, .get("a"), timeout: 100)
-    trio.pass(.milliseconds(200))
+    var replicas = ReplicaTestCluster()
+    replicas.isolate(1)
+    let write = replicas.call(1, .put("a", "1"), timeout: 100)
+    let read = replicas.call(1, .get("a"), timeout: 100)
+    replicas.advance(.milliseconds(200))
     for tag in [write, read] {
-      #expect(trio.error(1, tag)?.code == .noQuorum)
-      #expect(trio.error(1, tag)?.outcome == .notApplied)
+      #expect(replicas.error(1, tag)?.code == .noQuorum)
+      #expect(replicas.error(1, tag)?.outcome == .notApplied)
     }
   }
 
   @Test("a queued call waits at most three election timeouts, however long its client would")
-  func patience() {
-    var trio = Trio()
-    trio.isolate(1)
-    let tag = trio.call(1, .put("a", "1"), timeout: 100_000)
-    trio.pass(.milliseconds(1700))
-    #expect(trio.error(1, tag) == nil)
-    trio.pass(.milliseconds(400))
-    #expect(trio.error(1, tag)?.code == .noQuorum)
+  func timeout() {
+    var replicas = ReplicaTestCluster()
+    replicas.isolate(1)
+    let tag = replicas.call(1, .put("a", "1"), timeout: 100_000)
+    replicas.advance(.milliseconds(1700))
+    #expect(replicas.error(1, tag) == nil)
+    replicas.advance(.milliseconds(400))
+    #expect(replicas.error(1, tag)?.code == .noQuorum)
   }
 
   @Test("a call that was queued before the first election is answered after it")
   func queuedThenElected() {
-    var trio = Trio()
-    let tag = trio.call(1, .put("a", "1"))
-    let read = trio.call(2, .get("a"))
-    trio.elect()
-    trio.pass(.milliseconds(200))
-    #expect(trio.isWritten(1, tag))
-    #expect(trio.reply(2, read).map { $0.body } != nil && trio.error(2, read) == nil)
+    var replicas = ReplicaTestCluster()
+    let tag = replicas.call(1, .put("a", "1"))
+    let read = replicas.call(2, .get("a"))
+    replicas.elect()
+    replicas.advance(.milliseconds(200))
+    #expect(replicas.isWritten(1, tag))
+    #expect(replicas.reply(2, read).map { $0.body } != nil && replicas.error(2, read) == nil)
   }
 
   @Test("a write whose entry another leader overwrote is proposed again, and happens once")
   func overwritten() throws {
-    var (trio, leader, followers) = Trio.led()
-    trio.isolate(leader)
-    let tag = trio.call(leader, .put("a", "lost"))
-    #expect(trio.reply(leader, tag) == nil)
-    trio.pass(.milliseconds(1500))
-    let successor = try #require(followers.first { trio[$0].replica.core.isLeader })
-    let other = trio.call(successor, .put("b", "new"))
-    #expect(trio.isWritten(successor, other))
-    let before = trio[successor].replica.store.revision
-    trio.heal()
-    trio.pass(.milliseconds(500))
-    #expect(trio.isWritten(leader, tag))
-    #expect(trio.stored(successor, "a") == "lost")
-    #expect(trio[successor].replica.store.revision == before.next)
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    replicas.isolate(leader)
+    let tag = replicas.call(leader, .put("a", "lost"))
+    #expect(replicas.reply(leader, tag) == nil)
+    replicas.advance(.milliseconds(1500))
+    let successor = try #require(followers.first { replicas[$0].replica.core.isLeader })
+    let other = replicas.call(successor, .put("b", "new"))
+    #expect(replicas.isWritten(successor, other))
+    let before = replicas[successor].replica.store.revision
+    replicas.heal()
+    replicas.advance(.milliseconds(500))
+    #expect(replicas.isWritten(leader, tag))
+    #expect(replicas.stored(successor, "a") == "lost")
+    #expect(replicas[successor].replica.store.revision == before.next)
   }
 
   @Test("pitfall 60: a forward is unknown when its connection breaks, and is not sent twice")
   func forwardLost() {
-    var (trio, leader, followers) = Trio.led()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let follower = followers[0]
-    let tag = trio.send(follower, .put("a", "1"))
-    trio.loseInFlight()
+    let tag = replicas.send(follower, .put("a", "1"))
+    replicas.loseInFlight()
     let loss = LinkLoss(direction: .outgoing, reset: true, unsent: [])
-    trio.step(follower, .linkLost(NodeID(UInt64(leader)), loss))
-    #expect(trio.error(follower, tag)?.code == .connectionLost)
-    #expect(trio.error(follower, tag)?.outcome == .unknown)
-    let forwards = trio.sent.filter {
+    replicas.step(follower, .linkLost(NodeID(UInt64(leader)), loss))
+    #expect(replicas.error(follower, tag)?.code == .connectionLost)
+    #expect(replicas.error(follower, tag)?.outcome == .unknown)
+    let forwards = replicas.sent.filter {
       if case .forward = $0.1.frame { $0.from == NodeID(UInt64(follower)) } else { false }
     }
     #expect(forwards.count == 1)
   }
 
-  @Test("whether a transfer or a snapshot began nobody knows when its connection breaks")
-  func forwardedDeedLost() {
+  @Test("a forwarded transfer or snapshot has an unknown outcome if the connection breaks")
+  func forwardedActionLost() {
     for request in [ClientRequest.transferLeadership(to: nil), .takeSnapshot] {
-      var (trio, leader, followers) = Trio.led()
-      let tag = trio.send(followers[0], request)
-      trio.loseInFlight()
+      var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+      let tag = replicas.send(followers[0], request)
+      replicas.loseInFlight()
       let loss = LinkLoss(direction: .outgoing, reset: true, unsent: [])
-      trio.step(followers[0], .linkLost(NodeID(UInt64(leader)), loss))
-      #expect(trio.error(followers[0], tag)?.outcome == .unknown, "\(request)")
-      #expect(trio.error(followers[0], tag)?.retryable == true)
+      replicas.step(followers[0], .linkLost(NodeID(UInt64(leader)), loss))
+      #expect(replicas.error(followers[0], tag)?.outcome == .unknown, "\(request)")
+      #expect(replicas.error(followers[0], tag)?.retryable == true)
     }
   }
 
-  @Test("pitfall 60: the answer to a forward of an earlier life answers nothing of this one")
-  func earlierLife() throws {
-    var (trio, leader, followers) = Trio.led()
+  @Test("pitfall 60: a reply to a call forwarded before a restart is ignored")
+  func replyFromEarlierRun() throws {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let (follower, peer) = (followers[0], NodeID(UInt64(leader)))
-    _ = trio.call(follower, .put("a", "1"))
-    let answer = try #require(
-      trio.sent.last { sent in
+    _ = replicas.call(follower, .put("a", "1"))
+    let response = try #require(
+      replicas.sent.last { sent in
         if case .forwardReply = sent.1.frame { sent.from == peer } else { false }
       }
     ).1.frame
-    trio.kill(follower)
-    trio.start(follower)
-    trio.pass(.milliseconds(200))
-    let tag = trio.send(follower, .put("b", "2"))
-    trio.loseInFlight()
-    trio.turn(follower, [.frame(answer, from: peer)])
-    #expect(trio.reply(follower, tag) == nil)
+    replicas.kill(follower)
+    replicas.start(follower)
+    replicas.advance(.milliseconds(200))
+    let tag = replicas.send(follower, .put("b", "2"))
+    replicas.loseInFlight()
+    replicas.stepOnce(follower, [.frame(response, from: peer)])
+    #expect(replicas.reply(follower, tag) == nil)
   }
 
   @Test("a forward that certainly did not leave is sent again, and happens once")
   func forwardUnsent() throws {
-    var (trio, leader, followers) = Trio.led()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let follower = followers[0]
-    let before = trio[leader].replica.store.revision
-    let tag = trio.send(follower, .put("a", "1"))
-    let frame = try #require(trio.sent.last { $0.from == NodeID(UInt64(follower)) }).1.frame
-    trio.loseInFlight()
-    trio.step(follower, .unsent(frame, to: NodeID(UInt64(leader))))
-    trio.pass(.milliseconds(100))
-    #expect(trio.isWritten(follower, tag))
-    #expect(trio[leader].replica.store.revision == before.next)
+    let before = replicas[leader].replica.store.revision
+    let tag = replicas.send(follower, .put("a", "1"))
+    let frame = try #require(replicas.sent.last { $0.from == NodeID(UInt64(follower)) }).1.frame
+    replicas.loseInFlight()
+    replicas.step(follower, .unsent(frame, to: NodeID(UInt64(leader))))
+    replicas.advance(.milliseconds(100))
+    #expect(replicas.isWritten(follower, tag))
+    #expect(replicas[leader].replica.store.revision == before.next)
   }
 
-  @Test("what a broken connection had not sent is kept, what it had sent is unknown")
+  @Test("after a disconnect, unsent calls are retried and sent ones have an unknown outcome")
   func unsentOfALostLink() throws {
-    var (trio, leader, followers) = Trio.led()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let (follower, peer) = (followers[0], NodeID(UInt64(leader)))
-    let first = trio.send(follower, .put("a", "1"))
-    let second = trio.send(follower, .put("b", "2"))
-    let frame = try #require(trio.sent.last { $0.from == NodeID(UInt64(follower)) }).1.frame
-    trio.loseInFlight()
-    trio.step(
+    let first = replicas.send(follower, .put("a", "1"))
+    let second = replicas.send(follower, .put("b", "2"))
+    let frame = try #require(replicas.sent.last { $0.from == NodeID(UInt64(follower)) }).1.frame
+    replicas.loseInFlight()
+    replicas.step(
       follower, .linkLost(peer, LinkLoss(direction: .outgoing, reset: true, unsent: [frame])))
-    trio.pass(.milliseconds(100))
-    #expect(trio.error(follower, first)?.outcome == .unknown)
-    #expect(trio.isWritten(follower, second))
+    replicas.advance(.milliseconds(100))
+    #expect(replicas.error(follower, first)?.outcome == .unknown)
+    #expect(replicas.isWritten(follower, second))
   }
 
   @Test("an answer to a call that ended already is ignored")
-  func lateAnswer() {
-    var (trio, leader, followers) = Trio.led()
-    let tag = trio.send(followers[0], .put("a", "1"), timeout: 50)
-    trio.cut.insert([UInt64(leader), UInt64(followers[0])])
-    trio.settle()
-    trio.now = trio.now + .milliseconds(100)
-    trio.step(followers[0], .timePassed)
-    #expect(trio.error(followers[0], tag)?.outcome == .unknown)
-    trio.heal()
-    trio.pass(.milliseconds(100))
-    #expect(trio.error(followers[0], tag)?.outcome == .unknown)
+  func lateResponse() {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    let tag = replicas.send(followers[0], .put("a", "1"), timeout: 50)
+    replicas.cutLinks.insert([UInt64(leader), UInt64(followers[0])])
+    replicas.settle()
+    replicas.now = replicas.now + .milliseconds(100)
+    replicas.step(followers[0], .timePassed)
+    #expect(replicas.error(followers[0], tag)?.outcome == .unknown)
+    replicas.heal()
+    replicas.advance(.milliseconds(100))
+    #expect(replicas.error(followers[0], tag)?.outcome == .unknown)
   }
 
   @Test("a node refuses more calls than its limit, without effect")
   func overloaded() {
-    var trio = Trio { $0.limits.calls = 2 }
-    trio.isolate(1)
-    _ = trio.call(1, .put("a", "1"))
-    _ = trio.call(1, .put("a", "2"))
-    let third = trio.call(1, .put("a", "3"))
-    #expect(trio.error(1, third)?.code == .overloaded)
-    #expect(trio.error(1, third)?.outcome == .notApplied)
+    var replicas = ReplicaTestCluster { $0.limits.calls = 2 }
+    replicas.isolate(1)
+    _ = replicas.call(1, .put("a", "1"))
+    _ = replicas.call(1, .put("a", "2"))
+    let third = replicas.call(1, .put("a", "3"))
+    #expect(replicas.error(1, third)?.code == .overloaded)
+    #expect(replicas.error(1, third)?.outcome == .notApplied)
   }
 
   @Test("a full disk refuses writes without effect, serves reads, and resumes by itself")
   func diskFull() {
-    var (trio, leader, followers) = Trio.led()
-    let done = trio.call(leader, .put("a", "1"))
-    #expect(trio.isWritten(leader, done))
-    // Everywhere: a leader whose disk alone is full makes room for another.
-    for number in followers { trio.step(number, .diskFull(true)) }
-    trio.pass(.milliseconds(100))
-    trio.step(leader, .diskFull(true))
-    let refused = trio.call(leader, .put("a", "2"))
-    let forwarded = trio.call(followers[0], .put("a", "3"))
-    #expect(trio.error(leader, refused)?.code == .diskFull)
-    #expect(trio.error(followers[0], forwarded)?.code == .diskFull)
-    #expect(trio.error(followers[0], forwarded)?.outcome == .notApplied)
-    let read3 = trio.call(leader, .get("a"))
-    #expect(trio.reply(leader, read3)?.value == "1")
-    trio.step(leader, .diskFull(false))
-    let done2 = trio.call(leader, .put("a", "4"))
-    #expect(trio.isWritten(leader, done2))
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    let done = replicas.call(leader, .put("a", "1"))
+    #expect(replicas.isWritten(leader, done))
+    // Fill every disk, because a leader with the only full disk would transfer leadership.
+    for number in followers { replicas.step(number, .diskFull(true)) }
+    replicas.advance(.milliseconds(100))
+    replicas.step(leader, .diskFull(true))
+    let rejected = replicas.call(leader, .put("a", "2"))
+    let forwarded = replicas.call(followers[0], .put("a", "3"))
+    #expect(replicas.error(leader, rejected)?.code == .diskFull)
+    #expect(replicas.error(followers[0], forwarded)?.code == .diskFull)
+    #expect(replicas.error(followers[0], forwarded)?.outcome == .notApplied)
+    let read3 = replicas.call(leader, .get("a"))
+    #expect(replicas.reply(leader, read3)?.value == "1")
+    replicas.step(leader, .diskFull(false))
+    let done2 = replicas.call(leader, .put("a", "4"))
+    #expect(replicas.isWritten(leader, done2))
   }
 
   @Test("a call that cannot be read is refused by the leader, without effect")
   func malformedForward() throws {
-    var (trio, leader, followers) = Trio.led()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let peer = NodeID(UInt64(followers[0]))
-    let effects = trio.step(
+    let effects = replicas.step(
       leader, .frame(.forward(PeerCall(id: 77, bytes: [0xff, 0x01])), from: peer))
     let reply = try #require(
       effects.frames.compactMap { outbound -> PeerCall? in
@@ -234,13 +234,13 @@ struct CallOutcomeTests {
 
   @Test("a transfer whose short timeout expires during an election does not blame the quorum")
   func shortTransfer() {
-    var trio = Trio()
-    trio.isolate(1)
-    let short = trio.call(1, .transferLeadership(to: nil), timeout: 1)
-    let long = trio.call(1, .transferLeadership(to: nil), timeout: 5000)
-    trio.pass(.seconds(6))
-    #expect(trio.error(1, short)?.code == .noQuorum)
-    #expect(trio.error(1, short)?.message.contains("allow more time") == true)
-    #expect(trio.error(1, long)?.message.contains("majority") == true)
+    var replicas = ReplicaTestCluster()
+    replicas.isolate(1)
+    let short = replicas.call(1, .transferLeadership(to: nil), timeout: 1)
+    let long = replicas.call(1, .transferLeadership(to: nil), timeout: 5000)
+    replicas.advance(.seconds(6))
+    #expect(replicas.error(1, short)?.code == .noQuorum)
+    #expect(replicas.error(1, short)?.message.contains("allow more time") == true)
+    #expect(replicas.error(1, long)?.message.contains("majority") == true)
   }
 }

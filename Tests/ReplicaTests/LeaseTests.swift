@@ -11,146 +11,152 @@ import Testing
 
 @Suite("Leases in a cluster")
 struct LeaseTests {
-  private func raised() -> (Trio, leader: Int, followers: [Int]) {
-    var (trio, leader, followers) = Trio.led()
+  private func upgradedCluster() -> (ReplicaTestCluster, leader: Int, followers: [Int]) {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     for number in 1...3 {
       for peer in 1...3 where peer != number {
-        trio.step(number, .peerLevel(NodeID(UInt64(peer)), .newest))
+        replicas.step(number, .peerLevel(NodeID(UInt64(peer)), .newest))
       }
     }
-    _ = trio.call(leader, .raiseLevel(to: nil))
-    trio.pass(.milliseconds(50))
-    return (trio, leader, followers)
+    _ = replicas.call(leader, .raiseLevel(to: nil))
+    replicas.advance(.milliseconds(50))
+    return (replicas, leader, followers)
   }
 
   private func command(_ operation: Command.Operation) -> ClientRequest {
     .write(Command(operation).encoded()[...])
   }
 
-  /// A lease of so many milliseconds with the key `k`.
-  private func grant(_ trio: inout Trio, _ node: Int, _ timeToLive: UInt64) throws -> LeaseID {
-    let tag = trio.call(node, command(.lease(.grant(id: nil, timeToLive: timeToLive))))
-    guard case .written(let result)? = trio.reply(node, tag)?.body,
+  /// Grants a lease with a TTL in milliseconds, and attaches the key `k` to it.
+  private func grant(_ replicas: inout ReplicaTestCluster, _ node: Int, _ timeToLive: UInt64) throws
+    -> LeaseID
+  {
+    let tag = replicas.call(node, command(.lease(.grant(id: nil, timeToLive: timeToLive))))
+    guard case .written(let result)? = replicas.reply(node, tag)?.body,
       case .lease(let lease) = result.outcome
     else { throw ClientError(.internalError, "no lease", outcome: .unknown, retryable: false) }
     let put = Put(key: Bytes("k".utf8), value: [], lease: lease.id)
-    let write = trio.call(node, command(.put(put)))
-    #expect(trio.isWritten(node, write))
+    let write = replicas.call(node, command(.put(put)))
+    #expect(replicas.isWritten(node, write))
     return lease.id
   }
 
-  private func hasKey(_ trio: Trio, _ node: Int) -> Bool {
-    trio[node].replica.store.statistics.keys > 0
+  private func hasKey(_ replicas: ReplicaTestCluster, _ node: Int) -> Bool {
+    replicas[node].replica.store.statistics.keys > 0
   }
 
-  /// How long the key stays, looked at every 10 ms.
-  private func life(_ trio: inout Trio, _ node: () -> Int) -> TimeSpan {
-    let start = trio.now
-    while hasKey(trio, node()), trio.now < start + .seconds(60) { trio.pass(.milliseconds(10)) }
-    return trio.now.since(start)
+  /// The time until the key expires, polled every 10 ms.
+  private func lifetime(_ replicas: inout ReplicaTestCluster, _ node: () -> Int) -> TimeSpan {
+    let start = replicas.now
+    while hasKey(replicas, node()), replicas.now < start + .seconds(60) {
+      replicas.advance(.milliseconds(10))
+    }
+    return replicas.now.since(start)
   }
 
   @Test("a lease that nobody renews ends after its time, and a second later at most")
-  func ends() throws {
-    var (trio, leader, _) = raised()
-    _ = try grant(&trio, leader, 2000)
-    let life = life(&trio) { leader }
-    #expect(life >= .milliseconds(2000) && life <= .milliseconds(3000), "\(life)")
-    trio.pass(.milliseconds(50))
-    for number in 1...3 { #expect(!hasKey(trio, number)) }
+  func expires() throws {
+    var (replicas, leader, _) = upgradedCluster()
+    _ = try grant(&replicas, leader, 2000)
+    let lifetime = lifetime(&replicas) { leader }
+    #expect(lifetime >= .milliseconds(2000) && lifetime <= .milliseconds(3000), "\(lifetime)")
+    replicas.advance(.milliseconds(50))
+    for number in 1...3 { #expect(!hasKey(replicas, number)) }
   }
 
   @Test(
-    "wherever its end falls between two words about the clock, it is no 700 ms late", .optimized)
+    "a lease expires at most 700 ms late, wherever it falls between clock ticks", .optimized)
   func punctual() throws {
-    var (trio, leader, _) = raised()
+    var (replicas, leader, _) = upgradedCluster()
     for extra in 0..<20 as Range<UInt64> {
       let time = 1000 + extra * 37
-      let lease = try grant(&trio, leader, time)
-      trio.pass(.milliseconds(430))
-      _ = trio.call(leader, command(.lease(.renew([lease]))))
-      let life = life(&trio) { leader }
-      #expect(life >= .milliseconds(time) && life <= .milliseconds(time + 700), "\(time): \(life)")
+      let lease = try grant(&replicas, leader, time)
+      replicas.advance(.milliseconds(430))
+      _ = replicas.call(leader, command(.lease(.renew([lease]))))
+      let lifetime = lifetime(&replicas) { leader }
+      #expect(
+        lifetime >= .milliseconds(time) && lifetime <= .milliseconds(time + 700),
+        "\(time): \(lifetime)")
     }
   }
 
-  @Test("thousands that are over together end within the second, too", .optimized)
+  @Test("thousands of leases that expire together are revoked within a second", .optimized)
   func many() throws {
-    var (trio, leader, _) = raised()
+    var (replicas, leader, _) = upgradedCluster()
     for _ in 0..<5000 {
-      _ = trio.call(leader, command(.lease(.grant(id: nil, timeToLive: 2000))))
+      _ = replicas.call(leader, command(.lease(.grant(id: nil, timeToLive: 2000))))
     }
-    _ = try grant(&trio, leader, 2000)
-    let life = life(&trio) { leader }
-    #expect(life >= .milliseconds(2000) && life <= .milliseconds(3000), "\(life)")
-    trio.pass(.milliseconds(100))
-    #expect(trio[leader].replica.store.leaseClock == nil)
+    _ = try grant(&replicas, leader, 2000)
+    let lifetime = lifetime(&replicas) { leader }
+    #expect(lifetime >= .milliseconds(2000) && lifetime <= .milliseconds(3000), "\(lifetime)")
+    replicas.advance(.milliseconds(100))
+    #expect(replicas[leader].replica.store.leaseClock == nil)
   }
 
-  @Test("renewed, it lives its whole time from then on")
+  @Test("a renewal restores the full TTL")
   func renewed() throws {
-    var (trio, leader, followers) = raised()
-    let lease = try grant(&trio, leader, 2000)
+    var (replicas, leader, followers) = upgradedCluster()
+    let lease = try grant(&replicas, leader, 2000)
     for _ in 0..<5 {
-      trio.pass(.milliseconds(1500))
-      _ = trio.call(followers[0], command(.lease(.renew([lease]))))
-      #expect(hasKey(trio, leader))
+      replicas.advance(.milliseconds(1500))
+      _ = replicas.call(followers[0], command(.lease(.renew([lease]))))
+      #expect(hasKey(replicas, leader))
     }
-    let life = life(&trio) { leader }
-    #expect(life >= .milliseconds(2000) && life <= .milliseconds(3000), "\(life)")
+    let lifetime = lifetime(&replicas) { leader }
+    #expect(lifetime >= .milliseconds(2000) && lifetime <= .milliseconds(3000), "\(lifetime)")
   }
 
   @Test("a change of leaders ends no lease early, and does not begin it anew")
-  func handedOn() throws {
-    var (trio, leader, _) = raised()
-    _ = try grant(&trio, leader, 4000)
-    trio.pass(.milliseconds(2000))
-    trio.kill(leader)
-    let next = trio.elect()
-    let begun = trio.now
-    let life = life(&trio) { next }
-    #expect(life <= .milliseconds(3500), "\(life) after \(begun)")
-    #expect(life >= .milliseconds(1000), "\(life)")
+  func leaderChange() throws {
+    var (replicas, leader, _) = upgradedCluster()
+    _ = try grant(&replicas, leader, 4000)
+    replicas.advance(.milliseconds(2000))
+    replicas.kill(leader)
+    let next = replicas.elect()
+    let startTime = replicas.now
+    let lifetime = lifetime(&replicas) { next }
+    #expect(lifetime <= .milliseconds(3500), "\(lifetime) after \(startTime)")
+    #expect(lifetime >= .milliseconds(1000), "\(lifetime)")
   }
 
-  @Test("a leader that was frozen hears renewals before it ends anything")
+  @Test("a resumed leader processes renewals before it expires leases")
   func frozen() throws {
-    var (trio, leader, _) = raised()
-    let lease = try grant(&trio, leader, 2000)
-    trio.pass(.milliseconds(1000))
-    // All of them sleep: nobody else can take over, and the renewal waits in a socket.
-    trio.now = trio.now + .seconds(30)
+    var (replicas, leader, _) = upgradedCluster()
+    let lease = try grant(&replicas, leader, 2000)
+    replicas.advance(.milliseconds(1000))
+    // All nodes pause, so none takes over, and the renewal waits in a socket buffer.
+    replicas.now = replicas.now + .seconds(30)
     let renewal = ClientCall(command(.lease(.renew([lease]))), timeoutMilliseconds: 5000)
-    trio.step(leader, .timePassed, .call(renewal, tag: 999))
-    trio.pass(.milliseconds(1000))
-    #expect(trio[leader].replica.core.isLeader == false || hasKey(trio, leader))
+    replicas.step(leader, .timePassed, .call(renewal, tag: 999))
+    replicas.advance(.milliseconds(1000))
+    #expect(replicas[leader].replica.core.isLeader == false || hasKey(replicas, leader))
   }
 
-  @Test("its time stands still while full disks block renewals", arguments: [true, false])
+  @Test("the lease clock pauses while full disks block renewals", arguments: [true, false])
   func fullDisks(isLeaderFull: Bool) throws {
-    var (trio, leader, followers) = raised()
-    _ = try grant(&trio, leader, 2000)
+    var (replicas, leader, followers) = upgradedCluster()
+    _ = try grant(&replicas, leader, 2000)
     let full = isLeaderFull ? [1, 2, 3] : followers
     for isFull in [true, false] {
       for number in followers + [leader] where full.contains(number) {
-        trio[number].storage.isHeld = isFull
-        trio.step(number, .diskFull(isFull))
+        replicas[number].storage.isStalled = isFull
+        replicas.step(number, .diskFull(isFull))
       }
-      trio.pass(isFull ? .seconds(4) : .milliseconds(100))
+      replicas.advance(isFull ? .seconds(4) : .milliseconds(100))
     }
-    let life = life(&trio) { leader }
-    #expect(life >= .milliseconds(1200) && life <= .milliseconds(3000), "\(life)")
+    let lifetime = lifetime(&replicas) { leader }
+    #expect(lifetime >= .milliseconds(1200) && lifetime <= .milliseconds(3000), "\(lifetime)")
   }
 
-  @Test("the clock that counts is the leader's monotonic one: no date ends a lease")
-  func dates() throws {
-    var (trio, leader, _) = raised()
-    _ = try grant(&trio, leader, 3000)
-    trio.pass(.milliseconds(500))
-    trio.step(leader, .timePassed)
-    _ = trio[leader].replica.step(
-      [.timePassed], at: trio.now, wallClock: LogTime(milliseconds: 9_000_000_000_000))
-    trio.pass(.milliseconds(1000))
-    #expect(hasKey(trio, leader))
+  @Test("a wall clock jump expires no lease")
+  func wallClockJump() throws {
+    var (replicas, leader, _) = upgradedCluster()
+    _ = try grant(&replicas, leader, 3000)
+    replicas.advance(.milliseconds(500))
+    replicas.step(leader, .timePassed)
+    _ = replicas[leader].replica.step(
+      [.timePassed], at: replicas.now, wallClock: LogTime(milliseconds: 9_000_000_000_000))
+    replicas.advance(.milliseconds(1000))
+    #expect(hasKey(replicas, leader))
   }
 }

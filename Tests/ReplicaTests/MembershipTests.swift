@@ -7,55 +7,55 @@ import RaftTypes
 import Replica
 import Testing
 
-@Suite("Calls about the membership, and states that are wrong")
+@Suite("Membership calls and quarantine")
 struct MembershipTests {
   private static let fourth = Member(
     id: NodeID(4), incarnation: DiskIncarnation(4), peerAddress: "p4:1", clientAddress: "c4:1")
 
-  private func view(_ trio: Trio, _ node: Int, _ tag: UInt64) -> MembershipView? {
-    if case .membership(let view)? = trio.reply(node, tag)?.body { view } else { nil }
+  private func view(_ replicas: ReplicaTestCluster, _ node: Int, _ tag: UInt64) -> MembershipView? {
+    if case .membership(let view)? = replicas.reply(node, tag)?.body { view } else { nil }
   }
 
   @Test("a change is answered once its first configuration is committed, at any node")
   func change() {
     for atLeader in [true, false] {
-      var (trio, leader, followers) = Trio.led()
+      var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
       let node = atLeader ? leader : followers[0]
-      let tag = trio.call(node, .changeMembership(.addLearner(Self.fourth)))
-      #expect(view(trio, node, tag)?.membership.learners == [NodeID(4)])
-      #expect(view(trio, node, tag)?.isCommitted == true)
+      let tag = replicas.call(node, .changeMembership(.addLearner(Self.fourth)))
+      #expect(view(replicas, node, tag)?.membership.learners == [NodeID(4)])
+      #expect(view(replicas, node, tag)?.isCommitted == true)
     }
   }
 
-  @Test("a change that cannot be is refused, had no effect, and is not worth repeating")
-  func refused() {
-    var (trio, leader, _) = Trio.led()
+  @Test("an invalid change is rejected as not applied and not retryable")
+  func rejected() {
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
     for change: MembershipChange in [
-      .add(Trio.membership.members[NodeID(2)] ?? Self.fourth), .remove(NodeID(9)),
+      .add(ReplicaTestCluster.membership.members[NodeID(2)] ?? Self.fourth), .remove(NodeID(9)),
       .promote(NodeID(1)), .demote(NodeID(7)),
     ] {
-      let tag = trio.call(leader, .changeMembership(change))
-      #expect(trio.error(leader, tag)?.code == .badRequest)
-      #expect(trio.error(leader, tag)?.outcome == .notApplied)
-      #expect(trio.error(leader, tag)?.retryable == false)
+      let tag = replicas.call(leader, .changeMembership(change))
+      #expect(replicas.error(leader, tag)?.code == .badRequest)
+      #expect(replicas.error(leader, tag)?.outcome == .notApplied)
+      #expect(replicas.error(leader, tag)?.retryable == false)
     }
   }
 
   @Test("while another change is on its way, one is refused and may be repeated")
   func underWay() {
-    var (trio, leader, followers) = Trio.led()
-    for follower in followers { trio[follower].storage.isHeld = true }
-    _ = trio.call(leader, .changeMembership(.addLearner(Self.fourth)))
-    let tag = trio.call(leader, .changeMembership(.demote(NodeID(UInt64(followers[0])))))
-    #expect(trio.error(leader, tag)?.code == .changeUnderWay)
-    #expect(trio.error(leader, tag)?.retryable == true)
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    for follower in followers { replicas[follower].storage.isStalled = true }
+    _ = replicas.call(leader, .changeMembership(.addLearner(Self.fourth)))
+    let tag = replicas.call(leader, .changeMembership(.demote(NodeID(UInt64(followers[0])))))
+    #expect(replicas.error(leader, tag)?.code == .changeUnderWay)
+    #expect(replicas.error(leader, tag)?.retryable == true)
   }
 
   @Test("a follower's answer about the membership is the leader's, with everybody's progress")
-  func asked() {
-    var (trio, leader, followers) = Trio.led()
-    let tag = trio.call(followers[0], .membership)
-    let view = view(trio, followers[0], tag)
+  func queryAtFollower() {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    let tag = replicas.call(followers[0], .membership)
+    let view = view(replicas, followers[0], tag)
     #expect(view?.leader == NodeID(UInt64(leader)))
     #expect(view?.matches.keys == [NodeID(1), NodeID(2), NodeID(3)])
     #expect(view?.matches.values.allSatisfy { $0 == view?.last } == true)
@@ -63,83 +63,87 @@ struct MembershipTests {
 
   @Test("a change whose leader lost it is made by the next leader, once")
   func leaderLost() {
-    var (trio, old, _) = Trio.led()
-    trio.isolate(old)
-    let tag = trio.send(old, .changeMembership(.addLearner(Self.fourth)), timeout: 30_000)
-    trio.settle()
-    trio.pass(.seconds(3))
-    #expect(trio.reply(old, tag) == nil)
-    trio.heal()
-    trio.pass(.seconds(3))
-    #expect(view(trio, old, tag)?.membership.learners == [NodeID(4)])
-    #expect(trio.leader != old)
+    var (replicas, old, _) = ReplicaTestCluster.withLeader()
+    replicas.isolate(old)
+    let tag = replicas.send(old, .changeMembership(.addLearner(Self.fourth)), timeout: 30_000)
+    replicas.settle()
+    replicas.advance(.seconds(3))
+    #expect(replicas.reply(old, tag) == nil)
+    replicas.heal()
+    replicas.advance(.seconds(3))
+    #expect(view(replicas, old, tag)?.membership.learners == [NodeID(4)])
+    #expect(replicas.leader != old)
   }
 
   // MARK: Quarantine
 
-  /// Tells a follower that a quorum has another state than its own at its newest snapshot.
-  private func contradict(_ trio: inout Trio, _ follower: Int, leader: Int) {
-    guard let snapshot = trio[leader].replica.core.snapshot else { return }
-    let agreed = StateMark(index: snapshot.position.index, hash: snapshot.stateHash &+ 1)
-    let beat = Heartbeat(round: 0, commit: .zero, agreed: agreed)
-    trio.turn(
+  /// Sends a follower a quorum checksum that differs from its own at the latest snapshot.
+  private func injectChecksumMismatch(
+    _ replicas: inout ReplicaTestCluster, _ follower: Int, leader: Int
+  ) {
+    guard let snapshot = replicas[leader].replica.core.snapshot else { return }
+    let agreed = StateChecksum(index: snapshot.position.index, hash: snapshot.stateHash &+ 1)
+    let heartbeat = Heartbeat(round: 0, commit: .zero, agreed: agreed)
+    replicas.stepOnce(
       follower,
       [
         .frame(
           .raft(
             Envelope(
               from: NodeID(UInt64(leader)), to: NodeID(UInt64(follower)),
-              term: trio[leader].replica.core.term, message: .heartbeat(beat))),
+              term: replicas[leader].replica.core.term, message: .heartbeat(heartbeat))),
           from: NodeID(UInt64(leader)))
       ])
   }
 
-  private func condemned(_ jobs: [SnapshotJob]) -> [LogIndex] {
-    jobs.compactMap { if case .condemn(let index) = $0 { index } else { nil } }
+  private func invalidated(_ jobs: [SnapshotJob]) -> [LogIndex] {
+    jobs.compactMap { if case .invalidate(let index) = $0 { index } else { nil } }
   }
 
   @Test("pitfall 50: a node whose state is wrong answers no read, not even one on its way")
   func noReads() {
-    var (trio, leader, followers) = Trio.led()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let follower = followers[0]
-    _ = trio.call(leader, .put("a", "1"))
-    _ = trio.call(leader, .takeSnapshot)
-    trio.pass(.milliseconds(200))
-    let onItsWay = trio.send(follower, .get("a"))
-    contradict(&trio, follower, leader: leader)
-    #expect(!trio[follower].replica.core.stateIsSound)
-    trio.settle { if case .raft(let envelope) = $0 { envelope.message.isSnapshot } else { false } }
-    let stale = trio.send(follower, .get("a", .stale))
-    for tag in [onItsWay, stale] {
-      #expect(trio.error(follower, tag)?.code == .starting)
-      #expect(trio.error(follower, tag)?.outcome == .notApplied)
+    _ = replicas.call(leader, .put("a", "1"))
+    _ = replicas.call(leader, .takeSnapshot)
+    replicas.advance(.milliseconds(200))
+    let inFlight = replicas.send(follower, .get("a"))
+    injectChecksumMismatch(&replicas, follower, leader: leader)
+    #expect(!replicas[follower].replica.core.stateIsSound)
+    replicas.settle {
+      if case .raft(let envelope) = $0 { envelope.message.isSnapshot } else { false }
     }
-    let elsewhere = trio.call(leader, .get("a"))
-    #expect(trio.reply(leader, elsewhere)?.value == "1")
+    let stale = replicas.send(follower, .get("a", .stale))
+    for tag in [inFlight, stale] {
+      #expect(replicas.error(follower, tag)?.code == .starting)
+      #expect(replicas.error(follower, tag)?.outcome == .notApplied)
+    }
+    let elsewhere = replicas.call(leader, .get("a"))
+    #expect(replicas.reply(leader, elsewhere)?.value == "1")
   }
 
   @Test("pitfall 50: a snapshot that was being written when its state was found wrong is dropped")
   func droppedSnapshot() throws {
-    var (trio, leader, followers) = Trio.led()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let follower = followers[0]
-    _ = trio.call(leader, .put("a", "1"))
-    _ = trio.call(leader, .takeSnapshot)
-    trio.pass(.milliseconds(200))
-    let before = trio[follower].replica.core.snapshot
-    trio.holdsSnapshots = true
-    _ = trio.call(leader, .takeSnapshot)
-    trio.pass(.milliseconds(200))
-    let writing = trio[follower].snapshotJobs.compactMap { job -> SnapshotDescriptor? in
+    _ = replicas.call(leader, .put("a", "1"))
+    _ = replicas.call(leader, .takeSnapshot)
+    replicas.advance(.milliseconds(200))
+    let before = replicas[follower].replica.core.snapshot
+    replicas.holdsSnapshots = true
+    _ = replicas.call(leader, .takeSnapshot)
+    replicas.advance(.milliseconds(200))
+    let writing = replicas[follower].snapshotJobs.compactMap { job -> SnapshotDescriptor? in
       if case .write(let descriptor, _) = job { descriptor } else { nil }
     }
     let descriptor = try #require(writing.last)
-    trio[follower].snapshotJobs = []
-    contradict(&trio, follower, leader: leader)
-    #expect(condemned(trio[follower].snapshotJobs) == [try #require(before).position.index])
-    trio[follower].snapshotJobs = []
-    trio.turn(follower, [.snapshotWritten(descriptor, bytes: 100)])
-    #expect(trio[follower].replica.core.snapshot == before)
-    #expect(condemned(trio[follower].snapshotJobs) == [descriptor.position.index])
+    replicas[follower].snapshotJobs = []
+    injectChecksumMismatch(&replicas, follower, leader: leader)
+    #expect(invalidated(replicas[follower].snapshotJobs) == [try #require(before).position.index])
+    replicas[follower].snapshotJobs = []
+    replicas.stepOnce(follower, [.snapshotWritten(descriptor, bytes: 100)])
+    #expect(replicas[follower].replica.core.snapshot == before)
+    #expect(invalidated(replicas[follower].snapshotJobs) == [descriptor.position.index])
   }
 }
 

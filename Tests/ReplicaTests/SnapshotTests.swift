@@ -17,65 +17,67 @@ struct SnapshotTests {
     }
   }
 
-  @Test("every node cuts its view at the same index, with the same hash and the same bytes")
-  func equalCuts() throws {
-    var (trio, leader, _) = Trio.led()
-    trio.holdsSnapshots = true
-    _ = trio.call(leader, .put("a", "1"))
-    _ = trio.call(leader, .takeSnapshot)
-    trio.pass(.milliseconds(200))
-    let cuts = (1...3).flatMap { written(trio[$0].snapshotJobs) }
-    #expect(cuts.count == 3)
-    #expect(Set(cuts.map(\.0)).count == 1)
-    #expect(Set(cuts.map { Array(SnapshotEncoder($0.1)) }).count == 1)
+  @Test("every node snapshots at the same index, with the same hash and bytes")
+  func identicalSnapshots() throws {
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    replicas.holdsSnapshots = true
+    _ = replicas.call(leader, .put("a", "1"))
+    _ = replicas.call(leader, .takeSnapshot)
+    replicas.advance(.milliseconds(200))
+    let snapshots = (1...3).flatMap { written(replicas[$0].snapshotJobs) }
+    #expect(snapshots.count == 3)
+    #expect(Set(snapshots.map(\.0)).count == 1)
+    #expect(Set(snapshots.map { Array(SnapshotEncoder($0.1)) }).count == 1)
   }
 
-  @Test("consensus hears of a mark in its turn, of other entries in the next one")
-  func told() {
-    var (trio, leader, followers) = Trio.led()
-    // No later word of the other follower or of the snapshot's writer makes another turn.
-    trio.isolate(followers[1])
-    trio.holdsSnapshots = true
-    let tag = trio.call(leader, .put("a", "1"))
-    #expect(trio.isWritten(leader, tag) && trio[leader].replica.hasApplied)
-    trio.step(leader, .timePassed)
-    #expect(!trio[leader].replica.hasApplied)
-    _ = trio.call(leader, .takeSnapshot)
-    #expect(!trio[leader].replica.hasApplied)
-    #expect(trio[leader].replica.markTold == trio[leader].replica.snapshots.marking.newest)
-    #expect(trio[leader].replica.markTold != nil)
+  @Test("an applied mark is reported to Raft in the same step, other entries in the next")
+  func reportsApplied() {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    // Prevent the other follower and the snapshot writer from triggering another step.
+    replicas.isolate(followers[1])
+    replicas.holdsSnapshots = true
+    let tag = replicas.call(leader, .put("a", "1"))
+    #expect(replicas.isWritten(leader, tag) && replicas[leader].replica.hasApplied)
+    replicas.step(leader, .timePassed)
+    #expect(!replicas[leader].replica.hasApplied)
+    _ = replicas.call(leader, .takeSnapshot)
+    #expect(!replicas[leader].replica.hasApplied)
+    #expect(
+      replicas[leader].replica.reportedChecksum
+        == replicas[leader].replica.snapshots.scheduler.newest)
+    #expect(replicas[leader].replica.reportedChecksum != nil)
   }
 
   @Test("the operator's call is answered once this node's snapshot is written")
   func answered() {
-    var (trio, leader, _) = Trio.led()
-    trio.holdsSnapshots = true
-    let tag = trio.call(leader, .takeSnapshot)
-    #expect(trio.reply(leader, tag) == nil)
-    trio.holdsSnapshots = false
-    trio.settle()
-    guard case .snapshotTaken? = trio.reply(leader, tag)?.body else {
-      Issue.record("no answer: \(String(describing: trio.reply(leader, tag)))")
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    replicas.holdsSnapshots = true
+    let tag = replicas.call(leader, .takeSnapshot)
+    #expect(replicas.reply(leader, tag) == nil)
+    replicas.holdsSnapshots = false
+    replicas.settle()
+    guard case .snapshotTaken? = replicas.reply(leader, tag)?.body else {
+      Issue.record("no answer: \(String(describing: replicas.reply(leader, tag)))")
       return
     }
   }
 
   @Test("a call that comes while a snapshot is written gets the next one, not a timeout")
-  func askedWhileWriting() throws {
-    var (trio, leader, _) = Trio.led()
-    trio.holdsSnapshots = true
-    let first = trio.call(leader, .takeSnapshot)
-    _ = trio.call(leader, .put("a", "1"))
-    let second = trio.call(leader, .takeSnapshot)
-    trio.pass(.milliseconds(200))
-    #expect(trio.reply(leader, first) == nil && trio.reply(leader, second) == nil)
-    trio.holdsSnapshots = false
-    trio.settle()
-    trio.pass(.milliseconds(200))
-    guard case .snapshotTaken(let earlier, _)? = trio.reply(leader, first)?.body,
-      case .snapshotTaken(let later, _)? = trio.reply(leader, second)?.body
+  func requestedWhileWriting() throws {
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    replicas.holdsSnapshots = true
+    let first = replicas.call(leader, .takeSnapshot)
+    _ = replicas.call(leader, .put("a", "1"))
+    let second = replicas.call(leader, .takeSnapshot)
+    replicas.advance(.milliseconds(200))
+    #expect(replicas.reply(leader, first) == nil && replicas.reply(leader, second) == nil)
+    replicas.holdsSnapshots = false
+    replicas.settle()
+    replicas.advance(.milliseconds(200))
+    guard case .snapshotTaken(let earlier, _)? = replicas.reply(leader, first)?.body,
+      case .snapshotTaken(let later, _)? = replicas.reply(leader, second)?.body
     else {
-      Issue.record("no answer: \(String(describing: trio.reply(leader, second)))")
+      Issue.record("no answer: \(String(describing: replicas.reply(leader, second)))")
       return
     }
     #expect(earlier.index < later.index)
@@ -83,85 +85,85 @@ struct SnapshotTests {
 
   @Test("a leader whose mark was overwritten proposes the next one when it leads again")
   func overwrittenMark() throws {
-    var (trio, leader, followers) = Trio.led()
-    trio.isolate(leader)
-    _ = trio.call(leader, .takeSnapshot, timeout: 100)
-    #expect(trio[leader].replica.snapshots.marking.isProposed)
-    trio.pass(.seconds(2))
-    #expect(!trio[leader].replica.core.isLeader)
-    let successor = try #require(followers.first { trio[$0].replica.core.isLeader })
-    trio.heal()
-    trio.pass(.milliseconds(500))
-    _ = trio.call(successor, .transferLeadership(to: NodeID(UInt64(leader))))
-    trio.pass(.milliseconds(500))
-    #expect(trio[leader].replica.core.isLeader)
-    let tag = trio.call(leader, .takeSnapshot)
-    trio.pass(.milliseconds(100))
-    guard case .snapshotTaken? = trio.reply(leader, tag)?.body else {
-      Issue.record("no answer: \(String(describing: trio.reply(leader, tag)))")
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    replicas.isolate(leader)
+    _ = replicas.call(leader, .takeSnapshot, timeout: 100)
+    #expect(replicas[leader].replica.snapshots.scheduler.isProposed)
+    replicas.advance(.seconds(2))
+    #expect(!replicas[leader].replica.core.isLeader)
+    let successor = try #require(followers.first { replicas[$0].replica.core.isLeader })
+    replicas.heal()
+    replicas.advance(.milliseconds(500))
+    _ = replicas.call(successor, .transferLeadership(to: NodeID(UInt64(leader))))
+    replicas.advance(.milliseconds(500))
+    #expect(replicas[leader].replica.core.isLeader)
+    let tag = replicas.call(leader, .takeSnapshot)
+    replicas.advance(.milliseconds(100))
+    guard case .snapshotTaken? = replicas.reply(leader, tag)?.body else {
+      Issue.record("no answer: \(String(describing: replicas.reply(leader, tag)))")
       return
     }
   }
 
   @Test("a snapshot that could not be written says so, and the next mark tries again")
   func failed() throws {
-    var (trio, leader, _) = Trio.led()
-    trio.holdsSnapshots = true
-    let tag = trio.call(leader, .takeSnapshot)
-    let (descriptor, _) = try #require(written(trio[leader].snapshotJobs).first)
-    trio[leader].snapshotJobs = []
-    trio.step(leader, .snapshotFailed(descriptor.position))
-    #expect(trio.error(leader, tag)?.code == .diskFull)
-    trio.holdsSnapshots = false
-    let again = trio.call(leader, .takeSnapshot)
-    trio.pass(.milliseconds(100))
-    #expect(trio.reply(leader, again) != nil && trio.error(leader, again) == nil)
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    replicas.holdsSnapshots = true
+    let tag = replicas.call(leader, .takeSnapshot)
+    let (descriptor, _) = try #require(written(replicas[leader].snapshotJobs).first)
+    replicas[leader].snapshotJobs = []
+    replicas.step(leader, .snapshotFailed(descriptor.position))
+    #expect(replicas.error(leader, tag)?.code == .diskFull)
+    replicas.holdsSnapshots = false
+    let again = replicas.call(leader, .takeSnapshot)
+    replicas.advance(.milliseconds(100))
+    #expect(replicas.reply(leader, again) != nil && replicas.error(leader, again) == nil)
   }
 
   @Test("a request fails at once, and names the node, if that node's disk is full")
   func fullDisk() {
-    var (trio, leader, followers) = Trio.led()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     for number in followers + [leader] {
-      trio[number].storage.isHeld = true
-      trio.step(number, .diskFull(true))
+      replicas[number].storage.isStalled = true
+      replicas.step(number, .diskFull(true))
     }
-    let tag = trio.call(followers[0], .takeSnapshot, timeout: 60_000)
-    let error = trio.error(followers[0], tag)
+    let tag = replicas.call(followers[0], .takeSnapshot, timeout: 60_000)
+    let error = replicas.error(followers[0], tag)
     #expect(error?.code == .diskFull && error?.retryable == false)
     #expect(error?.message.contains("node \(leader)") == true)
   }
 
   @Test("a request fails soon if the followers do not store its mark")
   func uncommittedMark() {
-    var (trio, leader, followers) = Trio.led()
-    for number in followers { trio[number].storage.isHeld = true }
-    let tag = trio.call(leader, .takeSnapshot, timeout: 60_000)
-    trio.pass(.seconds(6))
-    #expect(trio.error(leader, tag)?.message.contains("disks that are full") == true)
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    for number in followers { replicas[number].storage.isStalled = true }
+    let tag = replicas.call(leader, .takeSnapshot, timeout: 60_000)
+    replicas.advance(.seconds(6))
+    #expect(replicas.error(leader, tag)?.message.contains("disks that are full") == true)
   }
 
   @Test("a mark is proposed by itself when enough was applied")
   func due() {
-    var (trio, leader, _) = Trio.led { $0.limits.markEntriesLeast = 10 }
-    for number in 0..<30 { _ = trio.call(leader, .put("k", "\(number)")) }
-    #expect(trio[leader].storage.snapshot != nil)
-    #expect(trio[leader].replica.core.snapshot != nil)
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader { $0.limits.minSnapshotEntries = 10 }
+    for number in 0..<30 { _ = replicas.call(leader, .put("k", "\(number)")) }
+    #expect(replicas[leader].storage.snapshot != nil)
+    #expect(replicas[leader].replica.core.snapshot != nil)
   }
 
   @Test("pitfall 37: a view cut at a mark has a whole transaction or nothing of it")
   func atomic() throws {
-    var (trio, leader, _) = Trio.led()
-    trio.holdsSnapshots = true
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    replicas.holdsSnapshots = true
     let puts = (0..<100).map {
       Transaction.Step.put(Put(key: Array("k\($0)".utf8)[...], value: [1]))
     }
     let transaction = Transaction(compare: [], success: puts, failure: [])
     let command = Command(.transaction(transaction)).encoded()[...]
-    // The mark and the transaction race in one turn, in both orders.
-    _ = trio.send(leader, .takeSnapshot)
-    _ = trio.send(leader, .write(command))
-    trio.settle()
-    let (descriptor, view) = try #require(written(trio[leader].snapshotJobs).first)
+    // The snapshot mark and the transaction are in flight at the same time.
+    _ = replicas.send(leader, .takeSnapshot)
+    _ = replicas.send(leader, .write(command))
+    replicas.settle()
+    let (descriptor, view) = try #require(written(replicas[leader].snapshotJobs).first)
     let store = FakeStorage.load(view, descriptor)
     let query = RangeQuery(range: .prefix(Array("k".utf8)[...]), content: .countOnly)
     let count = try store.read(query).count
@@ -170,62 +172,63 @@ struct SnapshotTests {
     #expect(store.stateHash == descriptor.stateHash)
   }
 
-  @Test("pitfall 57: after a restart from a snapshot and the log behind it nothing went backwards")
+  @Test("pitfall 57: a restart from a snapshot and the later log loses nothing")
   func restart() {
-    var (trio, leader, followers) = Trio.led()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let follower = followers[0]
-    for number in 0..<5 { _ = trio.call(leader, .put("a", "\(number)")) }
-    _ = trio.call(leader, .takeSnapshot)
-    for number in 5..<9 { _ = trio.call(leader, .put("a", "\(number)")) }
-    trio.pass(.milliseconds(200))
-    let before = trio[follower].replica.store
-    trio.kill(follower)
-    trio.start(follower)
-    #expect(trio[follower].replica.store.appliedIndex > .zero)
-    trio.pass(.seconds(1))
-    let after = trio[follower].replica.store
+    for number in 0..<5 { _ = replicas.call(leader, .put("a", "\(number)")) }
+    _ = replicas.call(leader, .takeSnapshot)
+    for number in 5..<9 { _ = replicas.call(leader, .put("a", "\(number)")) }
+    replicas.advance(.milliseconds(200))
+    let before = replicas[follower].replica.store
+    replicas.kill(follower)
+    replicas.start(follower)
+    #expect(replicas[follower].replica.store.appliedIndex > .zero)
+    replicas.advance(.seconds(1))
+    let after = replicas[follower].replica.store
     #expect(after.revision >= before.revision)
-    #expect(trio.stored(follower, "a") == "8")
-    trio.pass(.milliseconds(200))
+    #expect(replicas.stored(follower, "a") == "8")
+    replicas.advance(.milliseconds(200))
     #expect(
-      trio[follower].replica.store.stateHash == trio[trio.leader ?? leader].replica.store.stateHash)
+      replicas[follower].replica.store.stateHash
+        == replicas[replicas.leader ?? leader].replica.store.stateHash)
   }
 
-  /// The leader's states in which "a" is 0 and 1, older first.
+  /// Two snapshots of the leader, in which "a" is 0 and then 1.
   private func twoSnapshots(
-    of leader: Int, _ trio: inout Trio
+    of leader: Int, _ replicas: inout ReplicaTestCluster
   ) throws -> [(SnapshotDescriptor, Store)] {
     try (0..<2).map { number in
-      _ = trio.call(leader, .put("a", "\(number)"))
-      _ = trio.call(leader, .takeSnapshot)
-      let (descriptor, view) = try #require(trio[leader].storage.snapshot)
+      _ = replicas.call(leader, .put("a", "\(number)"))
+      _ = replicas.call(leader, .takeSnapshot)
+      let (descriptor, view) = try #require(replicas[leader].storage.snapshot)
       return (descriptor, FakeStorage.load(view, descriptor))
     }
   }
 
   @Test("pitfall 36: of two received snapshots that are ready in one turn the newer is installed")
   func twoAtOnce() throws {
-    var (trio, leader, followers) = Trio.led()
-    let behind = followers[0]
-    trio.isolate(behind)
-    let received = try twoSnapshots(of: leader, &trio)
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    let lagging = followers[0]
+    replicas.isolate(lagging)
+    let received = try twoSnapshots(of: leader, &replicas)
     let inputs = received.map { ReplicaInput.snapshotLoaded($0.0, $0.1) }
     for order in [inputs, inputs.reversed()] {
-      var fork = trio
-      fork.turn(behind, order)
-      #expect(fork[behind].replica.store.appliedIndex == received[1].0.position.index)
-      #expect(fork.stored(behind, "a") == "1")
+      var fork = replicas
+      fork.stepOnce(lagging, order)
+      #expect(fork[lagging].replica.store.appliedIndex == received[1].0.position.index)
+      #expect(fork.stored(lagging, "a") == "1")
     }
   }
 
   @Test("pitfall 36: of two states that are ready in one turn consensus may take either")
   func eitherOfTwo() throws {
-    var (trio, leader, followers) = Trio.led()
-    trio.isolate(followers[0])
-    let received = try twoSnapshots(of: leader, &trio)
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    replicas.isolate(followers[0])
+    let received = try twoSnapshots(of: leader, &replicas)
     for chosen in received {
-      var replica = trio[followers[0]].replica
-      var snapshots = Snapshots()
+      var replica = replicas[followers[0]].replica
+      var snapshots = SnapshotCoordinator()
       for (descriptor, store) in received { snapshots.loaded(descriptor, store, &replica.state) }
       snapshots.install(chosen.0, &replica.state)
       #expect(replica.store.appliedIndex == chosen.0.position.index)
@@ -235,32 +238,32 @@ struct SnapshotTests {
 
   @Test("a received state that does not have the hash it names is refused")
   func wrongHash() throws {
-    var (trio, leader, followers) = Trio.led()
-    _ = trio.call(leader, .put("a", "1"))
-    _ = trio.call(leader, .takeSnapshot)
-    let (good, view) = try #require(trio[leader].storage.snapshot)
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    _ = replicas.call(leader, .put("a", "1"))
+    _ = replicas.call(leader, .takeSnapshot)
+    let (good, view) = try #require(replicas[leader].storage.snapshot)
     let wrong = SnapshotDescriptor(
       position: good.position, logTime: good.logTime, membership: good.membership,
       cluster: good.cluster, stateHash: good.stateHash ^ 1)
-    trio.isolate(followers[0])
-    trio.kill(followers[0])
-    trio[followers[0]].storage = FakeStorage(genesis: Trio.genesis)
-    trio.start(followers[0])
-    let before = trio[followers[0]].replica.store.appliedIndex
-    let effects = trio.step(followers[0], .snapshotLoaded(wrong, FakeStorage.load(view, good)))
+    replicas.isolate(followers[0])
+    replicas.kill(followers[0])
+    replicas[followers[0]].storage = FakeStorage(genesis: ReplicaTestCluster.genesis)
+    replicas.start(followers[0])
+    let before = replicas[followers[0]].replica.store.appliedIndex
+    let effects = replicas.step(followers[0], .snapshotLoaded(wrong, FakeStorage.load(view, good)))
     #expect(effects.events.contains { if case .refusedSnapshot = $0 { true } else { false } })
-    #expect(trio[followers[0]].replica.store.appliedIndex == before)
+    #expect(replicas[followers[0]].replica.store.appliedIndex == before)
   }
 
   @Test("pitfall 39: while a snapshot is being written, heartbeats and writes go on")
   func writingDoesNotBlock() {
-    var (trio, leader, _) = Trio.led()
-    trio.holdsSnapshots = true
-    _ = trio.call(leader, .takeSnapshot)
-    let term = trio[leader].replica.core.term
-    trio.pass(.seconds(5))
-    #expect(trio[leader].replica.core.term == term)
-    let done = trio.call(leader, .put("a", "1"))
-    #expect(trio.isWritten(leader, done))
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
+    replicas.holdsSnapshots = true
+    _ = replicas.call(leader, .takeSnapshot)
+    let term = replicas[leader].replica.core.term
+    replicas.advance(.seconds(5))
+    #expect(replicas[leader].replica.core.term == term)
+    let done = replicas.call(leader, .put("a", "1"))
+    #expect(replicas.isWritten(leader, done))
   }
 }

@@ -1,61 +1,61 @@
 import Determinism
 import NIOCore
 
-/// Puts and gets as a load generator sends them: 256-byte values, keys of one small set, which all
-/// exist.
+/// Generates puts and gets with 256-byte values on a small set of existing keys.
 struct Workload {
-  /// One thing that is counted.
-  enum Load: String, CaseIterable {
-    /// One request at a time: every cost of a turn, a record and a frame is this request's.
+  /// A request type and concurrency whose cost is measured.
+  enum RequestPattern: String, CaseIterable {
+    /// One request at a time, so each bears the full cost of a loop iteration, log record and
+    /// frame.
     case put, get
-    /// One request of each of 64 connections, all in one turn: what a request costs where they
-    /// share.
+    /// One request on each of 64 connections in the same iteration, which measures the batched
+    /// cost.
     case put64 = "put-64"
     case get64 = "get-64"
 
     var isPut: Bool { self == .put || self == .put64 }
-    var together: Int { self == .put || self == .get ? 1 : 64 }
+    var concurrency: Int { self == .put || self == .get ? 1 : 64 }
   }
 
-  /// A stretch of the run that is counted apart.
+  /// A part of the run that is profiled separately.
   struct Phase {
-    let load: Load
+    let load: RequestPattern
     let requests: Int
   }
 
-  /// After the load of all keys; every load once with `base` requests and once with twice as many.
-  static let phases = Load.allCases.flatMap {
+  /// The measured phases: each pattern once with `base` requests and once with twice as many.
+  static let phases = RequestPattern.allCases.flatMap {
     [Phase(load: $0, requests: base), Phase(load: $0, requests: 2 * base)]
   }
-  /// A multiple of 64. The count of a request is steady to a thousandth from 500 on.
+  /// Must be a multiple of 64. From 500 requests on, the per-request count is stable to 0.1 %.
   static let base = 512
 
   private static let keys = 10_000
-  private var dice = Dice(seed: 5)
+  private var random = SeededRandom(seed: 5)
 
-  /// Runs the whole; each phase begins at a call of `passPhaseMark`.
+  /// Preloads the keys, warms up and runs all phases.
   static func run() throws {
-    let cluster = try MemoryCluster(connections: 64)
+    let cluster = try InMemoryCluster(connections: 64)
     var workload = Workload()
-    for request in workload.loading() { try cluster.ask([request]) }
-    // What happens for the first time happens here.
-    for load in Load.allCases {
-      try workload.ask(Phase(load: load, requests: base), cluster, counted: false)
+    for request in workload.preloadRequests() { try cluster.send([request]) }
+    // Warm up, so that one-time initialization is not measured.
+    for load in RequestPattern.allCases {
+      try workload.send(Phase(load: load, requests: base), cluster, counted: false)
     }
-    for phase in phases { try workload.ask(phase, cluster, counted: true) }
+    for phase in phases { try workload.send(phase, cluster, counted: true) }
   }
 
-  private mutating func ask(_ phase: Phase, _ cluster: MemoryCluster, counted: Bool) throws {
+  private mutating func send(_ phase: Phase, _ cluster: InMemoryCluster, counted: Bool) throws {
     let requests = (0..<phase.requests).map { _ in request(phase.load) }
-    if counted { PhaseMark.pass() }
-    for start in stride(from: 0, to: requests.count, by: phase.load.together) {
-      try cluster.ask(requests[start..<start + phase.load.together])
+    if counted { ProfilePhaseMarker.mark() }
+    for start in stride(from: 0, to: requests.count, by: phase.load.concurrency) {
+      try cluster.send(requests[start..<start + phase.load.concurrency])
     }
-    if counted { PhaseMark.pass() }
+    if counted { ProfilePhaseMarker.mark() }
   }
 
-  private mutating func request(_ load: Load) -> ByteBuffer {
-    let key = Self.key(Int(dice.below(UInt64(Self.keys))))
+  private mutating func request(_ load: RequestPattern) -> ByteBuffer {
+    let key = Self.key(Int(random.below(UInt64(Self.keys))))
     let head = "/v1/kv/\(key) HTTP/1.1\r\nHost: 127.0.0.1:7101\r\n"
     return load.isPut
       ? ByteBuffer(string: "PUT \(head)Content-Length: 256\r\n\r\n\(Self.value)")
@@ -63,7 +63,7 @@ struct Workload {
   }
 
   /// Transactions that put every key once.
-  private func loading() -> [ByteBuffer] {
+  private func preloadRequests() -> [ByteBuffer] {
     stride(from: 0, to: Self.keys, by: 100).map { first in
       let puts = (first..<first + 100).map {
         #"{"put":{"key":"\#(Self.key($0))","value":"\#(Self.value)"}}"#

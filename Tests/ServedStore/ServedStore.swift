@@ -6,27 +6,27 @@ internal import NIOCore
 internal import NIOPosix
 internal import RaftTypes
 
-/// A real server in front of a real store, without a cluster between them: what clients are tested
-/// with.
+/// A real HTTP server in front of a real store, without Raft, for testing clients.
 package final class ServedStore: Sendable {
-  /// What becomes of the reply to a request that was carried out.
-  package enum Fate: Sendable {
+  /// The outcome that the server simulates for a request.
+  package enum ScriptedOutcome: Sendable {
     case delivered
-    /// The client is told that nobody knows: what a leader's death after the commit looks like.
+    /// The request is applied, but its outcome is reported as unknown, as if the leader had crashed
+    /// after the commit.
     case unknown
-    /// Refused before anything is done.
-    case refused(ClientError.Code, retryable: Bool = true)
+    /// The request is rejected without being applied.
+    case rejected(ClientError.Code, retryable: Bool = true)
     case neverSent
   }
 
   package let port: UInt16
   private let loop: any EventLoop
   private let server: NIOLoopBound<HTTPServer>
-  private let node: NIOLoopBound<StoreNode>
+  private let node: NIOLoopBound<InMemoryNode>
 
   private init(
     _ port: Int, _ loop: any EventLoop, _ server: NIOLoopBound<HTTPServer>,
-    _ node: NIOLoopBound<StoreNode>
+    _ node: NIOLoopBound<InMemoryNode>
   ) {
     self.port = UInt16(clamping: port)
     self.loop = loop
@@ -34,27 +34,27 @@ package final class ServedStore: Sendable {
     self.node = node
   }
 
-  /// - Parameter fate: of the request with this number, counted from 0.
+  /// - Parameter outcome: Returns the outcome for the request with the given zero-based index.
   package static func start(
-    fate: @escaping @Sendable (Int) -> Fate = { _ in .delivered }
+    outcome: @escaping @Sendable (Int) -> ScriptedOutcome = { _ in .delivered }
   ) async throws -> ServedStore {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
     let (server, node) = try await loop.submit {
-      let node = StoreNode(fate)
+      let node = InMemoryNode(outcome)
       let server = HTTPServer(on: loop, port: node)
       server.start()
       return (NIOLoopBound(server, eventLoop: loop), NIOLoopBound(node, eventLoop: loop))
     }.get()
-    let any = try SocketAddress(ipAddress: "127.0.0.1", port: 0)
-    let address = try await loop.flatSubmit { server.value.listen(on: any) }.get()
+    let bindAddress = try SocketAddress(ipAddress: "127.0.0.1", port: 0)
+    let address = try await loop.flatSubmit { server.value.listen(on: bindAddress) }.get()
     return ServedStore(address.port ?? 0, loop, server, node)
   }
 
-  /// Requests that reached the node.
-  package var requests: Int {
+  /// The number of requests that reached the node.
+  package var requestCount: Int {
     get async throws {
       let node = node
-      return try await loop.submit { node.value.requests }.get()
+      return try await loop.submit { node.value.requestCount }.get()
     }
   }
 }

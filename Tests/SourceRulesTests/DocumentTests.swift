@@ -13,15 +13,16 @@ struct DocumentTests {
 
   /// The pages of the libraries' DocC catalogs.
   private static let catalogPages = ["Sources", "Jepsen-style/Sources"].flatMap { top in
-    let folder = "\(SourceTree.repository.root)/\(top)"
-    let paths = (try? FileManager.default.subpathsOfDirectory(atPath: folder)) ?? []
+    let directory = "\(SourceTree.repository.root)/\(top)"
+    let paths = (try? FileManager.default.subpathsOfDirectory(atPath: directory)) ?? []
     return paths.filter { $0.contains(".docc/") && $0.hasSuffix(".md") }.sorted()
       .map { "\(top)/\($0)" }
   }
 
   @Test("every file that a document names exists", arguments: documents + catalogPages)
   func names(document: String) {
-    let names = DocumentReader.names(in: SourceTree.repository.text(of: document), at: document)
+    let names = MarkdownPathExtractor.names(
+      in: SourceTree.repository.text(of: document), at: document)
     for name in names where !SourceTree.repository.has(name) {
       Issue.record("\(document) names \(name)")
     }
@@ -30,9 +31,9 @@ struct DocumentTests {
   @Test("every heading that a link names exists", arguments: documents)
   func anchors(document: String) {
     let repository = SourceTree.repository
-    let folder = document.split(separator: "/").dropLast().map { "\($0)/" }.joined()
+    let directory = document.split(separator: "/").dropLast().map { "\($0)/" }.joined()
     for link in repository.text(of: document).matches(of: /\]\(([^):#]*)#([^)]+)\)/) {
-      let page = repository.text(of: link.1.isEmpty ? document : folder + link.1)
+      let page = repository.text(of: link.1.isEmpty ? document : directory + link.1)
       let anchors = page.split(separator: "\n").filter { $0.hasPrefix("#") }.map { heading in
         heading.drop { $0 == "#" || $0 == " " }.lowercased().replacing(" ", with: "-")
           .filter { $0.isLetter || $0.isNumber || $0 == "-" || $0 == "_" }
@@ -44,12 +45,12 @@ struct DocumentTests {
   @Test("docs/internals/PITFALLS.md tells of every pitfall that a source cites")
   func pitfalls() throws {
     let page = SourceTree.repository.text(of: "docs/internals/PITFALLS.md")
-    let told = Set(page.matches(of: /\n\| (\d+) \|/).map { $0.output.1 })
-    #expect(told.count > 60)
+    let documented = Set(page.matches(of: /\n\| (\d+) \|/).map { $0.output.1 })
+    #expect(documented.count > 60)
     let citation = /pitfalls? (\d+)(?:(?:, | and )(\d+))*/
     for file in SourceTree.repository.files {
       for match in file.lines.joined(separator: "\n").matches(of: citation) {
-        for number in match.output.0.matches(of: /\d+/) where !told.contains(number.output) {
+        for number in match.output.0.matches(of: /\d+/) where !documented.contains(number.output) {
           Issue.record("\(file.path) cites pitfall \(number.output)")
         }
       }
@@ -80,23 +81,23 @@ struct DocumentTests {
     }
   }
 
-  /// What the gate compiles: examples are shown from there.
+  /// The test sources. Every documented example must appear in one, so that CI compiles it.
   private static let compiled = SourceTree.repository.files.filter(\.isTest)
-    .map { ExampleReader.unindented($0.lines.map { $0[...] }) }
+    .map { CodeExampleExtractor.unindented($0.lines.map { $0[...] }) }
 
   @Test("every example in Swift, in documents and docstrings, is one that the gate compiles")
   func examples() {
     let pages = ["Jepsen-style/README.md"] + Self.documents + Self.catalogPages
     var shown = pages.map { page in
-      (page, ExampleReader.examples(inDocument: SourceTree.repository.text(of: page)))
+      (page, CodeExampleExtractor.examples(inDocument: SourceTree.repository.text(of: page)))
     }
     shown += SourceTree.repository.files.filter { $0.isSwift && !$0.isTest }.map { file in
-      (file.path, ExampleReader.examples(inDocstringsOf: file.lines.joined(separator: "\n")))
+      (file.path, CodeExampleExtractor.examples(inDocstringsOf: file.lines.joined(separator: "\n")))
     }
     #expect(shown.map(\.1.count).reduce(0, +) > 10)
     for (page, examples) in shown {
       for example in examples
-      where !Self.compiled.contains(where: { ExampleReader.stands(example, in: $0) }) {
+      where !Self.compiled.contains(where: { CodeExampleExtractor.appears(example, in: $0) }) {
         Issue.record("\(page) shows what no test compiles: \(example.joined(separator: "\n"))")
       }
     }
@@ -113,14 +114,14 @@ struct DocumentTests {
       /// - Parameter b: what
       ///     goes on here.
       """
-    let found = ExampleReader.examples(inDocstringsOf: docstring)
-    #expect(found.map(ExampleReader.unindented) == ["\nlet a = 1\nprint(a)\n"])
+    let found = CodeExampleExtractor.examples(inDocstringsOf: docstring)
+    #expect(found.map(CodeExampleExtractor.unindented) == ["\nlet a = 1\nprint(a)\n"])
     let document = "Text\n```swift\nlet a = 1\n```\n```sh\nlet b\n```\n"
-    let example = ExampleReader.examples(inDocument: document)
+    let example = CodeExampleExtractor.examples(inDocument: document)
     #expect(example == [["let a = 1"]])
-    let source = ExampleReader.unindented(["func f() {", "  let a = 1", "}"])
-    #expect(ExampleReader.stands(example[0], in: source))
-    #expect(!ExampleReader.stands(["let a = 2"], in: source))
+    let source = CodeExampleExtractor.unindented(["func f() {", "  let a = 1", "}"])
+    #expect(CodeExampleExtractor.appears(example[0], in: source))
+    #expect(!CodeExampleExtractor.appears(["let a = 2"], in: source))
   }
 
   @Test("links are resolved beside their document")
@@ -130,7 +131,7 @@ struct DocumentTests {
       `Sources/Storage/WriteAheadLog`, `/v1/kv` and `a/b`.
       """
     #expect(
-      DocumentReader.names(in: text, at: "docs/A.md") == [
+      MarkdownPathExtractor.names(in: text, at: "docs/A.md") == [
         "docs/pictures/put.svg", "scripts/up", "Sources/Storage/WriteAheadLog",
       ])
     #expect(!SourceTree.repository.has("scripts/sideways"))

@@ -6,14 +6,14 @@ struct SourceRulesTests {
   func everySource() {
     let files = SourceTree.repository.files
     #expect(!files.isEmpty)
-    for breach in Rule.breaches(in: files) { Issue.record("\(breach)") }
+    for violation in LintRule.violations(in: files) { Issue.record("\(violation)") }
   }
 
   @Test("every exception is still needed")
   func exceptions() {
-    for exception in Exception.all {
+    for exception in LintExemption.all {
       let isUsed = SourceTree.repository.files.contains { file in
-        Rule.all.contains { rule in
+        LintRule.all.contains { rule in
           rule.findings(file).contains { exception.covers($0, of: rule, in: file) }
         }
       }

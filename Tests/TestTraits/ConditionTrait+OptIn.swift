@@ -2,7 +2,8 @@ import Glibc
 package import Testing
 
 extension Trait where Self == ConditionTrait {
-  /// Opt-in, because unoptimised binaries or other tests beside them would cause timeouts.
+  /// Makes tests of real clusters opt-in, because unoptimized binaries or concurrent tests would
+  /// cause timeouts.
   package static var realClusters: Self { ConditionTrait.needsClusters }
 
   /// Opt-in in a debug build, where the test would take minutes.

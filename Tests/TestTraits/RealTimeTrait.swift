@@ -1,14 +1,15 @@
 import Glibc
 package import Testing
 
-/// For suites that wait for sockets, threads, child processes or timers. Use it with `.serialized`.
+/// A trait for suites that wait for sockets, threads, child processes or timers. Use it with
+/// `.serialized`.
 ///
-/// Parallel tests share one thread for each core, so these would time out beside tests that
-/// compute, and could block every thread beside each other. They take turns after the others.
+/// Parallel tests share one thread per core, so such suites would time out next to CPU-bound tests,
+/// and together could block every thread. They run one at a time, after the other tests.
 package struct RealTimeTrait: SuiteTrait, TestScoping {
-  private static let queue = Queue()
+  private static let queue = SuiteQueue()
 
-  /// Runs the suite when it is its turn.
+  /// Runs the suite once no other real-time suite is running.
   package func provideScope(
     for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
   ) async throws {
@@ -22,15 +23,15 @@ package struct RealTimeTrait: SuiteTrait, TestScoping {
     await Self.queue.leave()
   }
 
-  private actor Queue {
+  private actor SuiteQueue {
     private var waiters: [CheckedContinuation<Void, Never>] = []
-    private var isTaken = false
+    private var isBusy = false
     private var wasIdle = false
 
     func enter() async {
-      if isTaken { await withCheckedContinuation { waiters.append($0) } }
-      isTaken = true
-      // The test runner does not say what else is running, but the processor time does.
+      if isBusy { await withCheckedContinuation { waiters.append($0) } }
+      isBusy = true
+      // The test runner does not expose which tests are running, so wait for CPU usage to drop.
       while !wasIdle, !Task.isCancelled {
         let before = clock()
         try? await Task.sleep(for: .milliseconds(500))
@@ -39,12 +40,12 @@ package struct RealTimeTrait: SuiteTrait, TestScoping {
     }
 
     func leave() {
-      if waiters.isEmpty { isTaken = false } else { waiters.removeFirst().resume() }
+      if waiters.isEmpty { isBusy = false } else { waiters.removeFirst().resume() }
     }
   }
 }
 
 extension Trait where Self == RealTimeTrait {
-  /// See `RealTimeTrait`.
+  /// Runs the suite on its own, after the CPU-bound tests.
   package static var realTime: Self { Self() }
 }

@@ -3,8 +3,8 @@ import RaftTypes
 import Testing
 import VirtualIP
 
-/// One segment: the kernel that gives the address to one process at a time, and forgets dead ones.
-private struct Segment: Hashable {
+/// A model of a kernel that grants the address to one process at a time.
+private struct FakeNetworkSegment: Hashable {
   var holder: Int?
 
   mutating func perform(_ action: AddressAction, _ node: Int) -> AddressEvent? {
@@ -21,35 +21,35 @@ private struct Segment: Hashable {
   }
 }
 
-/// Two nodes that lead in turns, with answers that may come late.
-private struct Pair: Hashable {
+/// Two nodes that alternate as leader, and whose claim responses may be delayed.
+private struct TwoNodeModel: Hashable {
   // One long lease: here only the orders of events matter.
   private static let lease = TimeSpan(nanoseconds: 1 << 60)
   var nodes = [
     AddressOwnership(lease: lease, at: Instant(nanoseconds: 0)),
     AddressOwnership(lease: lease, at: Instant(nanoseconds: 0)),
   ]
-  var answers: [[AddressEvent]] = [[], []]
-  var segment = Segment()
+  var responses: [[AddressEvent]] = [[], []]
+  var segment = FakeNetworkSegment()
   var leader: Int?
   var term: UInt64 = 0
 
-  enum Move: CaseIterable { case elect0, elect1, depose, hold, answer0, answer1, time }
+  enum Transition: CaseIterable { case elect0, elect1, depose, hold, deliver0, deliver1, time }
 
-  mutating func make(_ move: Move) {
-    switch move {
+  mutating func apply(_ transition: Transition) {
+    switch transition {
     case .elect0: elect(0)
     case .elect1: elect(1)
     case .depose: depose()
     case .hold:
       guard let leader else { return }
-      act(leader, .mayHold(Term(term), from: Instant(nanoseconds: 0)))
-      act(leader, .leased(Term(term), until: .distantFuture))
-    case .answer0: answer(0)
-    case .answer1: answer(1)
+      handle(leader, .mayHold(Term(term), from: Instant(nanoseconds: 0)))
+      handle(leader, .leased(Term(term), until: .distantFuture))
+    case .deliver0: deliverResponse(0)
+    case .deliver1: deliverResponse(1)
     case .time:
       for node in 0...1 {
-        if let action = nodes[node].pass(at: Instant(nanoseconds: 1 << 40)) {
+        if let action = nodes[node].tick(at: Instant(nanoseconds: 1 << 40)) {
           perform(action, node)
         }
       }
@@ -63,84 +63,89 @@ private struct Pair: Hashable {
   }
 
   private mutating func depose() {
-    if let old = leader { act(old, .mustRelease) }
+    if let old = leader { handle(old, .mustRelease) }
     leader = nil
   }
 
-  private mutating func act(_ node: Int, _ event: AddressEvent) {
+  private mutating func handle(_ node: Int, _ event: AddressEvent) {
     if let action = nodes[node].step(event, at: Instant(nanoseconds: 0)) { perform(action, node) }
   }
 
   private mutating func perform(_ action: AddressAction, _ node: Int) {
-    if let answer = segment.perform(action, node) { answers[node].append(answer) }
+    if let deliverResponse = segment.perform(action, node) {
+      responses[node].append(deliverResponse)
+    }
   }
 
-  private mutating func answer(_ node: Int) {
-    guard !answers[node].isEmpty else { return }
-    act(node, answers[node].removeFirst())
+  private mutating func deliverResponse(_ node: Int) {
+    guard !responses[node].isEmpty else { return }
+    handle(node, responses[node].removeFirst())
   }
 }
 
 @Suite("Two nodes and one address")
 struct TwoNodesTests {
-  // Every order of elections, depositions, claims, late answers and retries up to this depth.
+  // All orders of elections, step-downs, claims, late responses and retries are explored to this
+  // depth.
   private static let depth = 7
 
-  private func explore(_ body: (Pair) -> Void) {
-    var states: Set<Pair> = [Pair()]
+  private func explore(_ body: (TwoNodeModel) -> Void) {
+    var states: Set<TwoNodeModel> = [TwoNodeModel()]
     for _ in 0..<Self.depth {
-      var next: Set<Pair> = []
+      var next: Set<TwoNodeModel> = []
       for state in states {
-        for move in Pair.Move.allCases {
-          var pair = state
-          pair.make(move)
-          next.insert(pair)
-          body(pair)
+        for transition in TwoNodeModel.Transition.allCases {
+          var model = state
+          model.apply(transition)
+          next.insert(model)
+          body(model)
         }
       }
       states = next
     }
   }
 
-  @Test("pitfall 61: whoever believes it holds the address leads, and has it")
-  func truth() {
-    var holdings = 0
-    explore { pair in
-      for node in 0...1 where pair.nodes[node].isHolding {
-        holdings += 1
-        #expect(pair.leader == node && pair.segment.holder == node, "\(pair)")
+  @Test("pitfall 61: a node that reports holding the address is leader and holder")
+  func safety() {
+    var holdingCount = 0
+    explore { model in
+      for node in 0...1 where model.nodes[node].isHolding {
+        holdingCount += 1
+        #expect(model.leader == node && model.segment.holder == node, "\(model)")
       }
     }
-    #expect(holdings > 100, "a test in which nobody ever holds it shows nothing")
+    #expect(holdingCount > 100, "a test in which nobody ever holds it shows nothing")
   }
 
   @Test("once every answer has come, only the leader has the address")
   func nothingLeaks() {
-    explore { pair in
-      var settled = pair
-      while settled.answers.contains(where: { !$0.isEmpty }) {
-        settled.make(.answer0)
-        settled.make(.answer1)
+    explore { model in
+      var settled = model
+      while settled.responses.contains(where: { !$0.isEmpty }) {
+        settled.apply(.deliver0)
+        settled.apply(.deliver1)
       }
-      #expect(settled.segment.holder == nil || settled.segment.holder == settled.leader, "\(pair)")
+      #expect(settled.segment.holder == nil || settled.segment.holder == settled.leader, "\(model)")
     }
   }
 
   @Test("a leader gets the address as soon as time passes and answers come")
   func liveness() {
-    explore { pair in
-      guard let leader = pair.leader else { return }
-      var settled = pair
-      for move in [Pair.Move.hold, .answer0, .answer1, .answer0, .answer1] { settled.make(move) }
-      for _ in 0..<Self.depth {
-        settled.make(.answer0)
-        settled.make(.answer1)
-        settled.make(.time)
-        settled.make(.hold)
+    explore { model in
+      guard let leader = model.leader else { return }
+      var settled = model
+      for transition in [TwoNodeModel.Transition.hold, .deliver0, .deliver1, .deliver0, .deliver1] {
+        settled.apply(transition)
       }
-      settled.make(.answer0)
-      settled.make(.answer1)
-      #expect(settled.nodes[leader].isHolding, "\(pair)")
+      for _ in 0..<Self.depth {
+        settled.apply(.deliver0)
+        settled.apply(.deliver1)
+        settled.apply(.time)
+        settled.apply(.hold)
+      }
+      settled.apply(.deliver0)
+      settled.apply(.deliver1)
+      #expect(settled.nodes[leader].isHolding, "\(model)")
     }
   }
 }

@@ -3,20 +3,20 @@ import Testing
 
 @testable import WriteAheadLog
 
-@Suite("The record of a clean stop")
+@Suite("Clean shutdown record")
 struct CleanShutdownTests {
-  private let record = CleanShutdown(
+  private let record = CleanShutdownRecord(
     incarnation: DiskIncarnation(7), logEnd: LogPosition(term: Term(3), index: LogIndex(42)),
     commit: LogIndex(40))
 
-  @Test("it survives a power failure, and is gone for good once a start has taken it")
+  @Test("the record survives a power failure and is consumed exactly once")
   func takenOnce() throws {
     let disk = CrashableDisk()
-    #expect(try CleanShutdown.take(from: disk) == nil)
+    #expect(try CleanShutdownRecord.take(from: disk) == nil)
     try record.write(to: disk)
     let restarted = disk.afterCrash(.nothing)
-    #expect(try CleanShutdown.take(from: restarted) == record)
-    #expect(try CleanShutdown.take(from: restarted.afterCrash(.nothing)) == nil)
+    #expect(try CleanShutdownRecord.take(from: restarted) == record)
+    #expect(try CleanShutdownRecord.take(from: restarted.afterCrash(.nothing)) == nil)
   }
 
   @Test("a corrupt or unreadable record counts as a crash, and is removed")
@@ -25,7 +25,7 @@ struct CleanShutdownTests {
       let disk = CrashableDisk()
       try record.write(to: disk)
       if bit < 36 * 8 { disk.flip("shutdown", bit: bit) } else { disk.unreadable["shutdown"] = [0] }
-      #expect(try CleanShutdown.take(from: disk) == nil, "bit \(bit)")
+      #expect(try CleanShutdownRecord.take(from: disk) == nil, "bit \(bit)")
       #expect(try !disk.exists("shutdown"))
     }
   }

@@ -4,45 +4,46 @@ import Testing
 
 @testable import WriteAheadLog
 
-@Suite("Every crash state of a life")
+@Suite("Exhaustive crash states")
 struct CrashStatesTests {
-  /// The scripted life, and some that dice draw.
-  private enum Life: Sendable {
+  /// The workload to crash: the scripted one, or a random one with the given seed.
+  private enum WorkloadKind: Sendable {
     case scripted
-    case drawn(UInt64)
+    case seeded(UInt64)
 
-    static let all: [Life] = [.scripted] + (11...14).map { .drawn($0) }
+    static let all: [WorkloadKind] = [.scripted] + (11...14).map { .seeded($0) }
 
-    /// The disk on which the power failed in `step` of this life, and what was promised until then.
-    func crash(in step: Int?) -> (disk: CrashableDisk, oracle: Oracle) {
-      if case .drawn(let seed) = self { return CrashTests.crash(seed: seed, step: step) }
+    /// Runs the workload with a power failure at `step`. Returns the disk and an oracle of the
+    /// writes acknowledged before the failure.
+    func crash(in step: Int?) -> (disk: CrashableDisk, oracle: DurabilityOracle) {
+      if case .seeded(let seed) = self { return CrashTests.crash(seed: seed, step: step) }
       let disk = CrashableDisk()
       disk.crashStep = step
-      var life = ScriptedLife(on: disk)
+      var workload = ScriptedWorkload(on: disk)
       do {
-        try life.run()
+        try workload.run()
       } catch {
         #expect(disk.isDown, "step \(step ?? 0): \(error)")
       }
-      return (disk, life.oracle)
+      return (disk, workload.oracle)
     }
   }
 
   @Test(
-    "pitfall 52: at every write, sync and rename, whatever survives, nothing promised is lost",
+    "pitfall 52: no crash outcome at any write, sync or rename loses synced data",
     .optimized)
   func everyState() throws {
     var states: Set<Int> = []
     var boundaries = 0
-    for life in Life.all {
-      let steps = life.crash(in: nil).disk.steps
+    for workload in WorkloadKind.all {
+      let steps = workload.crash(in: nil).disk.steps
       boundaries += steps
       for step in 1...steps {
-        let (disk, oracle) = life.crash(in: step)
-        for survival in Survival.all {
-          let found = disk.afterCrash(survival)
+        let (disk, oracle) = workload.crash(in: step)
+        for outcome in CrashOutcome.all {
+          let found = disk.afterCrash(outcome)
           guard states.insert(found.fingerprint).inserted else { continue }
-          try CrashTests.check(found, oracle, "\(life), step \(step), \(survival)")
+          try CrashTests.check(found, oracle, "\(workload), step \(step), \(outcome)")
         }
       }
     }
@@ -55,13 +56,15 @@ struct CrashStatesTests {
     .optimized)
   func everyRecovery() throws {
     var states: Set<Int> = []
-    for life in Life.all {
-      for step in 1...life.crash(in: nil).disk.steps {
-        let (disk, oracle) = life.crash(in: step)
-        for survival in [Survival.everything, .nothing, .sectors(mask: 1), .drawn(UInt64(step))] {
-          for found in Self.recoveries(of: disk.afterCrash(survival)) {
+    for workload in WorkloadKind.all {
+      for step in 1...workload.crash(in: nil).disk.steps {
+        let (disk, oracle) = workload.crash(in: step)
+        for outcome in [
+          CrashOutcome.everything, .nothing, .sectors(mask: 1), .seeded(UInt64(step)),
+        ] {
+          for found in Self.recoveries(of: disk.afterCrash(outcome)) {
             guard states.insert(found.fingerprint).inserted else { continue }
-            try CrashTests.check(found, oracle, "\(life), step \(step), \(survival), again")
+            try CrashTests.check(found, oracle, "\(workload), step \(step), \(outcome), again")
           }
         }
       }
@@ -71,21 +74,22 @@ struct CrashStatesTests {
   }
 
   @Test(
-    "pitfall 52: a restart counts on nothing that a power failure can still take back", .optimized)
+    "pitfall 52: state recovered after a process crash survives a power failure", .optimized)
   func everyRestart() throws {
-    for life in Life.all {
-      for step in 1...life.crash(in: nil).disk.steps {
-        for survival in [Survival.nothing, .contents, .newest, .oldest, .drawn(UInt64(step))] {
-          let (disk, _) = life.crash(in: step)
-          disk.revive()
-          let opening = try WriteAheadLog.open(disk, Sample.options, renewal: Sample.renewal)
-          guard case .opened(let log, let recovery) = opening else { continue }
-          let next = Sample.entry(1000, log.last.index.number + 1)
+    for workload in WorkloadKind.all {
+      for step in 1...workload.crash(in: nil).disk.steps {
+        for outcome in [CrashOutcome.nothing, .contents, .newest, .oldest, .seeded(UInt64(step))] {
+          let (disk, _) = workload.crash(in: step)
+          disk.restartProcess()
+          let openResult = try WriteAheadLog.open(
+            disk, LogFixtures.options, renewal: LogFixtures.renewal)
+          guard case .opened(let log, let recovery) = openResult else { continue }
+          let next = LogFixtures.entry(1000, log.last.index.number + 1)
           try log.append([next])
           try log.sync()
-          let context = "\(life), step \(step) \(disk.trace[step - 1]), \(survival)"
+          let context = "\(workload), step \(step) \(disk.trace[step - 1]), \(outcome)"
           do {
-            let again = try Sample.recover(disk.afterCrash(survival))
+            let again = try LogFixtures.recover(disk.afterCrash(outcome))
             #expect(again.slots == recovery.slots + [.entry(next)], "\(context)")
             #expect(again.ballot == recovery.ballot, "\(context)")
             #expect(again.snapshot?.path == recovery.snapshot?.path, "\(context)")
@@ -97,24 +101,24 @@ struct CrashStatesTests {
     }
   }
 
-  /// What a failure at any boundary of the recovery of `disk` may leave.
+  /// Returns the disk states that a crash at each step of recovering `disk` can leave.
   private static func recoveries(of disk: CrashableDisk) -> [CrashableDisk] {
     var found: [CrashableDisk] = []
     for boundary in 1... {
       let once = disk.copy()
       once.crashStep = boundary
-      _ = try? WriteAheadLog.open(once, Sample.options, renewal: Sample.renewal)
+      _ = try? WriteAheadLog.open(once, LogFixtures.options, renewal: LogFixtures.renewal)
       guard once.isDown else { break }
-      for survival in [Survival.everything, .nothing, .names, .torn(bytes: 64)] {
-        found.append(once.afterCrash(survival))
+      for outcome in [CrashOutcome.everything, .nothing, .names, .torn(bytes: 64)] {
+        found.append(once.afterCrash(outcome))
       }
     }
     return found
   }
 
-  @Test("the script meets every kind of boundary")
+  @Test("the scripted workload covers every kind of disk operation")
   func coverage() {
-    let trace = Life.scripted.crash(in: nil).disk.trace
+    let trace = WorkloadKind.scripted.crash(in: nil).disk.trace
     for kind in [
       "create wal/", "create snapshots/", "write wal/", "write ballot", "write snapshots/",
       "allocate", "sync wal/", "sync ballot", "sync snapshots/", "sync directory wal",

@@ -4,31 +4,31 @@ import Testing
 
 @testable import WriteAheadLog
 
-@Suite("A later epoch takes a directory over")
+@Suite("Moving a data directory to a new epoch")
 struct EpochChangeTests {
   static let cluster = ClusterID(0xC1, epoch: 2)
   static let identity = DiskIdentity(
     cluster: cluster, node: NodeID(1), incarnation: DiskIncarnation(0xD2))
   static let descriptor = SnapshotDescriptor(
-    position: Sample.position(3, 40), logTime: LogTime(milliseconds: 40),
+    position: LogFixtures.position(3, 40), logTime: LogTime(milliseconds: 40),
     membership: Membership(voters: [
       Member(
         id: NodeID(1), incarnation: DiskIncarnation(0xD2), peerAddress: "a:1",
         clientAddress: "a:2")
     ]), cluster: cluster, stateHash: 7)
 
-  static func format(_ files: some FileSystem) throws(LogFault) {
-    try WriteAheadLog.format(files, identity, from: descriptor, Sample.options) {
-      (writer) throws(LogFault) in try writer.append([1, 2, 3])
+  static func format(_ files: some FileSystem) throws(LogError) {
+    try WriteAheadLog.format(files, identity, from: descriptor, LogFixtures.options) {
+      (writer) throws(LogError) in try writer.append([1, 2, 3])
     }
   }
 
   /// A directory of epoch 1 with entries 1 to 5.
-  static func old() throws -> CrashableDisk {
-    let (disk, log) = try Sample.log()
-    try log.append(Sample.entries(1, 2...5))
+  static func oldEpochDisk() throws -> CrashableDisk {
+    let (disk, log) = try LogFixtures.log()
+    try log.append(LogFixtures.entries(1, 2...5))
     try log.sync()
-    try log.saveBallot(Ballot(term: Term(9), vote: NodeID(1)))
+    try log.saveBallot(HardState(term: Term(9), vote: NodeID(1)))
     return disk
   }
 
@@ -38,37 +38,37 @@ struct EpochChangeTests {
     try change.complete()
   }
 
-  @Test("a directory formatted from a snapshot starts behind it, with an empty log")
+  @Test("a directory formatted from a snapshot has an empty log that starts after it")
   func formatted() throws {
     let disk = CrashableDisk()
     try Self.format(disk)
-    let (log, recovery) = try Sample.open(disk)
+    let (log, recovery) = try LogFixtures.open(disk)
     #expect(recovery.identity == Self.identity)
     #expect(recovery.snapshot?.descriptor == Self.descriptor)
     #expect(recovery.slots.isEmpty && recovery.notes.isEmpty)
     #expect(log.last == Self.descriptor.position)
-    let next = Sample.entry(4, 41)
+    let next = LogFixtures.entry(4, 41)
     try log.append([next])
     try log.sync()
-    #expect(try Sample.recover(disk).slots == [.entry(next)])
+    #expect(try LogFixtures.recover(disk).slots == [.entry(next)])
   }
 
   @Test("whatever step a crash hits, the format can be repeated, twice over")
   func formatCrashes() throws {
-    let whole = CrashableDisk()
-    try Self.format(whole)
-    for step in 1...whole.steps {
+    let intact = CrashableDisk()
+    try Self.format(intact)
+    for step in 1...intact.steps {
       for seed in [UInt64(step)] {
         let disk = CrashableDisk()
         disk.crashStep = step
         try? Self.format(disk)
-        var dice = Dice(seed: seed)
-        let second = disk.afterCrash(&dice)
-        second.crashStep = 1 + Int(dice.below(UInt64(whole.steps)))
+        var random = SeededRandom(seed: seed)
+        let second = disk.afterCrash(&random)
+        second.crashStep = 1 + Int(random.below(UInt64(intact.steps)))
         try? Self.formatUnlessDone(second)
-        let found = second.afterCrash(&dice)
+        let found = second.afterCrash(&random)
         try Self.formatUnlessDone(found)
-        let recovery = try Sample.recover(found)
+        let recovery = try LogFixtures.recover(found)
         #expect(recovery.snapshot?.descriptor == Self.descriptor, "step \(step), seed \(seed)")
         #expect(recovery.slots.isEmpty, "step \(step), seed \(seed)")
       }
@@ -77,22 +77,22 @@ struct EpochChangeTests {
 
   private static func formatUnlessDone(_ disk: CrashableDisk) throws {
     if case .unformatted = try WriteAheadLog.open(
-      disk, Sample.options, renewal: Sample.renewal)
+      disk, LogFixtures.options, renewal: LogFixtures.renewal)
     {
       try format(disk)
     }
   }
 
-  @Test("the new epoch starts, and the old data stands aside, whole")
-  func taken() throws {
-    let disk = try Self.old()
-    let before = try Sample.recover(disk)
+  @Test("the new epoch starts and the old data is archived intact")
+  func archivesOldData() throws {
+    let disk = try Self.oldEpochDisk()
+    let before = try LogFixtures.recover(disk)
     try Self.change(disk)
-    #expect(try Sample.recover(disk).identity == Self.identity)
-    let aside = try Subdirectory(disk, "before-epoch-2")
+    #expect(try LogFixtures.recover(disk).identity == Self.identity)
+    let archive = try Subdirectory(disk, "before-epoch-2")
     guard
       case .opened(_, let kept) = try WriteAheadLog.open(
-        aside, Sample.options, renewal: Sample.renewal)
+        archive, LogFixtures.options, renewal: LogFixtures.renewal)
     else {
       Issue.record("the old data has no identity")
       return
@@ -101,32 +101,32 @@ struct EpochChangeTests {
     #expect(try EpochChange.found(on: disk) == nil)
   }
 
-  @Test("at every crash the directory is of the old epoch, of the new, or starts nobody")
+  @Test("a crash leaves the old epoch, the new one, or a directory that does not open")
   func changeCrashes() throws {
-    let whole = try Self.old()
-    let before = try Sample.recover(whole)
-    let began = whole.steps
-    try Self.change(whole)
-    for step in began + 1...whole.steps {
+    let intact = try Self.oldEpochDisk()
+    let before = try LogFixtures.recover(intact)
+    let initialSteps = intact.steps
+    try Self.change(intact)
+    for step in initialSteps + 1...intact.steps {
       for seed in [UInt64(step)] {
-        let disk = try Self.old()
+        let disk = try Self.oldEpochDisk()
         disk.crashStep = step
         try? Self.change(disk)
-        var dice = Dice(seed: seed)
-        let found = disk.afterCrash(&dice)
+        var random = SeededRandom(seed: seed)
+        let found = disk.afterCrash(&random)
         try Self.check(found, before, "step \(step), seed \(seed)")
-        // Another crash while it is being finished.
+        // Crash again while resuming the change.
         let again = found.copy()
-        again.crashStep = 1 + Int(dice.below(12))
-        try? Self.goOn(again)
-        let last = again.afterCrash(&dice)
+        again.crashStep = 1 + Int(random.below(12))
+        try? Self.resumeChange(again)
+        let last = again.afterCrash(&random)
         try Self.check(last, before, "step \(step) and then \(again.steps), seed \(seed)")
-        try Self.goOn(last)
-        #expect(try Sample.recover(last).snapshot?.descriptor == Self.descriptor)
-        let aside = try Subdirectory(last, "before-epoch-2")
+        try Self.resumeChange(last)
+        #expect(try LogFixtures.recover(last).snapshot?.descriptor == Self.descriptor)
+        let archive = try Subdirectory(last, "before-epoch-2")
         guard
           case .opened(_, let kept) = try WriteAheadLog.open(
-            aside, Sample.options, renewal: Sample.renewal)
+            archive, LogFixtures.options, renewal: LogFixtures.renewal)
         else {
           Issue.record("the old data has no identity after step \(step)")
           continue
@@ -136,8 +136,8 @@ struct EpochChangeTests {
     }
   }
 
-  /// What an operator does who repeats the command.
-  private static func goOn(_ disk: CrashableDisk) throws {
+  /// Simulates an operator rerunning the recovery command.
+  private static func resumeChange(_ disk: CrashableDisk) throws {
     if let change = try EpochChange.found(on: disk) {
       #expect(try change.snapshot() == descriptor)
       try change.complete()
@@ -150,10 +150,10 @@ struct EpochChangeTests {
     _ disk: CrashableDisk, _ before: Recovery, _ context: String
   ) throws {
     let stage = try EpochChange(disk, epoch: 2).stage()
-    do throws(LogFault) {
+    do throws(LogError) {
       guard
         case .opened(_, let found) = try WriteAheadLog.open(
-          disk.copy(), Sample.options, renewal: Sample.renewal)
+          disk.copy(), LogFixtures.options, renewal: LogFixtures.renewal)
       else {
         #expect(stage == .interrupted, "\(context)")
         return
@@ -168,10 +168,10 @@ struct EpochChangeTests {
   }
 
   @Test("data that an earlier change put aside is not overwritten")
-  func asideIsKept() throws {
-    let disk = try Self.old()
+  func archiveIsKept() throws {
+    let disk = try Self.oldEpochDisk()
     try Self.change(disk)
-    #expect(throws: LogFault.alreadyFormatted(found: ["before-epoch-2"])) {
+    #expect(throws: LogError.alreadyFormatted(found: ["before-epoch-2"])) {
       _ = try EpochChange(disk, epoch: 2).prepare()
     }
   }

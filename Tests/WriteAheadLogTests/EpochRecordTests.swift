@@ -11,7 +11,7 @@ struct EpochRecordTests {
 
   private func written() throws -> (CrashableDisk, EpochRecord) {
     var record = EpochRecord(of: own)
-    _ = record.add(Supersession(by: later, at: NodeID(2)))
+    _ = record.add(SupersedingEpoch(by: later, at: NodeID(2)))
     try record.dismiss(drill)
     let disk = CrashableDisk()
     try record.write(disk)
@@ -43,7 +43,7 @@ struct EpochRecordTests {
   func corrupt(text: String) throws {
     let (disk, _) = try written()
     disk.setBytes("epochs", Array(text.utf8))
-    #expect(throws: LogFault.self) { try EpochRecord.read(disk, of: own) }
+    #expect(throws: LogError.self) { try EpochRecord.read(disk, of: own) }
   }
 
   @Test("the node's own epoch and earlier ones cannot be dismissed, nor more than the limit")

@@ -3,7 +3,7 @@ import Testing
 
 @testable import WriteAheadLog
 
-@Suite("Looking at a directory")
+@Suite("Data directory inspection")
 struct InspectionTests {
   private func findings(_ disk: CrashableDisk) throws -> [LogFinding] {
     var found: [LogFinding] = []
@@ -12,36 +12,39 @@ struct InspectionTests {
   }
 
   private func written() throws -> CrashableDisk {
-    let (disk, log) = try Sample.log()
-    try log.append(Sample.entries(1, 2...4))
+    let (disk, log) = try LogFixtures.log()
+    try log.append(LogFixtures.entries(1, 2...4))
     try log.sync()
-    try log.append(Sample.entries(2, 4...5))
+    try log.append(LogFixtures.entries(2, 4...5))
     try log.sync()
-    try log.adopt(try Sample.write(disk, Sample.snapshot(1, 3)))
+    try log.adopt(try LogFixtures.write(disk, LogFixtures.snapshot(1, 3)))
     return disk
   }
 
-  @Test("a healthy directory is told file by file and record by record, and not changed")
+  @Test("inspection reports every file and record and changes nothing")
   func healthy() throws {
     let disk = try written()
     let before = disk.steps
     let found = try findings(disk)
     #expect(disk.steps == before)
     #expect(found.allSatisfy { !$0.isTrouble })
-    #expect(found[0] == .identity(Sample.identity))
+    #expect(found[0] == .identity(LogFixtures.identity))
     #expect(found[1] == .ballot(.blank, lostCopies: []))
     let entries = found.compactMap { finding -> [Entry]? in
       guard case .record(_, let entries) = finding else { return nil }
       return entries
     }
-    #expect(entries == [[Sample.genesis], Sample.entries(1, 2...4), Sample.entries(2, 4...5)])
+    #expect(
+      entries == [
+        [LogFixtures.genesis], LogFixtures.entries(1, 2...4), LogFixtures.entries(2, 4...5),
+      ])
     #expect(found.contains { if case .snapshot = $0 { true } else { false } })
   }
 
-  @Test("damage is told with file and offset, and what lies behind it is told too")
+  @Test("inspection reports corruption with file and offset, and continues past it")
   func damaged() throws {
     let disk = try written()
-    disk.rot("ballot", sector: 1)
+    disk.corrupt("ballot", sector: 1)
     disk.flip("snapshots/snapshot-3-1", bit: 777)
     disk.flip("wal/1.log", bit: (2 * 4096 + 64 + 80) * 8)
     let found = try findings(disk)
@@ -50,8 +53,8 @@ struct InspectionTests {
       guard case .faulty(let record) = finding else { return nil }
       return record
     }
-    #expect(faulty.map(\.first) == [Sample.position(1, 2)])
-    #expect(faulty.map(\.last) == [Sample.position(1, 4)])
+    #expect(faulty.map(\.first) == [LogFixtures.position(1, 2)])
+    #expect(faulty.map(\.last) == [LogFixtures.position(1, 4)])
     #expect(faulty.map(\.offset) == [2 * 4096 + 64])
     let damage = found.compactMap { finding -> String? in
       guard case .damage(let damage) = finding else { return nil }
@@ -61,9 +64,9 @@ struct InspectionTests {
     #expect(found.count { $0.isTrouble } == 3)
   }
 
-  @Test("a directory without an identity has nothing to look at")
+  @Test("inspection fails without an identity file")
   func unformatted() {
-    #expect(throws: LogFault.file(.notFound(path: "identity"))) {
+    #expect(throws: LogError.file(.notFound(path: "identity"))) {
       _ = try findings(CrashableDisk())
     }
   }

@@ -4,18 +4,18 @@ import Testing
 
 @testable import WriteAheadLog
 
-@Suite("What can be read of a damaged directory")
+@Suite("Reading a corrupt data directory")
 struct LogContentsTests {
-  @Test("of a sound directory it is what a start would find, and nothing is changed")
-  func sound() throws {
+  @Test("an intact directory reads the same as in recovery and is not modified")
+  func intact() throws {
     for seed in UInt64(1)...6 {
       let disk = CrashableDisk()
-      var workload = Workload(seed: seed)
+      var workload = RandomWorkload(seed: seed)
       try workload.run(on: disk)
       let before = disk.steps
       let contents = try LogContents(disk)
       #expect(disk.steps == before)
-      let recovery = try Sample.recover(disk)
+      let recovery = try LogFixtures.recover(disk)
       #expect(contents.identity == recovery.identity)
       #expect(contents.slots == recovery.slots, "seed \(seed)")
       #expect(contents.snapshots.first == recovery.snapshot)
@@ -23,43 +23,43 @@ struct LogContentsTests {
     }
   }
 
-  @Test("a record that rotted is a faulty slot, a place that cannot be read ends the log")
+  @Test("a corrupt record is a faulty slot, and an unparsable region ends the log")
   func damaged() throws {
-    let (disk, log) = try Sample.log()
+    let (disk, log) = try LogFixtures.log()
     for index in UInt64(2)...30 {
-      try log.append([Sample.entry(1, index)])
+      try log.append([LogFixtures.entry(1, index)])
       try log.sync()
     }
-    let whole = try LogContents(disk)
-    #expect(whole.last == Sample.position(1, 30))
-    let rotten = disk.copy()
-    rotten.flip("wal/1.log", bit: (4096 + 128 + 64 + 30) * 8)
-    let one = try LogContents(rotten)
-    #expect(one.slots.first == .faulty(Sample.position(0, 1)) && one.last == whole.last)
+    let intact = try LogContents(disk)
+    #expect(intact.last == LogFixtures.position(1, 30))
+    let corrupted = disk.copy()
+    corrupted.flip("wal/1.log", bit: (4096 + 128 + 64 + 30) * 8)
+    let one = try LogContents(corrupted)
+    #expect(one.slots.first == .faulty(LogFixtures.position(0, 1)) && one.last == intact.last)
     let torn = disk.copy()
-    torn.rot("wal/2.log", sector: 3)
-    torn.rot("wal/2.log", sector: 4)
+    torn.corrupt("wal/2.log", sector: 3)
+    torn.corrupt("wal/2.log", sector: 4)
     let cut = try LogContents(torn)
     #expect(cut.isLogCut && !cut.damages.isEmpty)
-    #expect(cut.last < whole.last)
-    #expect(whole.slots.starts(with: cut.slots))
-    let gone = disk.copy()
-    try gone.remove("wal/2.log")
-    let hole = try LogContents(gone)
+    #expect(cut.last < intact.last)
+    #expect(intact.slots.starts(with: cut.slots))
+    let missingSegment = disk.copy()
+    try missingSegment.remove("wal/2.log")
+    let hole = try LogContents(missingSegment)
     #expect(hole.isLogCut && hole.damages.first?.path == "wal/3.log")
-    #expect(whole.slots.starts(with: hole.slots))
+    #expect(intact.slots.starts(with: hole.slots))
   }
 
-  @Test("the end is the snapshot where it takes the log's place")
+  @Test("the last position is the snapshot's when it supersedes the log")
   func snapshotAhead() throws {
-    let (disk, log) = try Sample.log()
-    try log.append(Sample.entries(1, 2...5))
+    let (disk, log) = try LogFixtures.log()
+    try log.append(LogFixtures.entries(1, 2...5))
     try log.sync()
-    _ = try Sample.write(disk, Sample.snapshot(1, 4))
-    #expect(try LogContents(disk).last == Sample.position(1, 5))
-    _ = try Sample.write(disk, Sample.snapshot(2, 5))
-    #expect(try LogContents(disk).last == Sample.position(2, 5))
-    _ = try Sample.write(disk, Sample.snapshot(2, 9))
-    #expect(try LogContents(disk).last == Sample.position(2, 9))
+    _ = try LogFixtures.write(disk, LogFixtures.snapshot(1, 4))
+    #expect(try LogContents(disk).last == LogFixtures.position(1, 5))
+    _ = try LogFixtures.write(disk, LogFixtures.snapshot(2, 5))
+    #expect(try LogContents(disk).last == LogFixtures.position(2, 5))
+    _ = try LogFixtures.write(disk, LogFixtures.snapshot(2, 9))
+    #expect(try LogContents(disk).last == LogFixtures.position(2, 9))
   }
 }

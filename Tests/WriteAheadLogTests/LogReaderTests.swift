@@ -8,28 +8,28 @@ import Testing
 struct LogReaderTests {
   private static func positions(_ entries: [Entry]) -> [LogPosition] { entries.map(\.position) }
 
-  /// A log of genesis and `count` entries, a few to a record, over many segments.
-  private static func long(
+  /// Returns a multi-segment log with the genesis entry and `count` more, three per record.
+  private static func longLog(
     _ count: UInt64
   ) throws -> (CrashableDisk, WriteAheadLog<CrashableDisk>, [Entry]) {
-    let (disk, log) = try Sample.log()
-    let entries = Sample.entries(1, 2...count + 1, size: 900)
+    let (disk, log) = try LogFixtures.log()
+    let entries = LogFixtures.entries(1, 2...count + 1, size: 900)
     for start in stride(from: 0, to: entries.count, by: 3) {
       try log.append(Array(entries[start..<min(start + 3, entries.count)]))
       try log.sync()
     }
-    return (disk, log, [Sample.genesis] + entries)
+    return (disk, log, [LogFixtures.genesis] + entries)
   }
 
-  @Test("any part of it, in any order, comes back as it was written")
+  @Test("any range reads back as written, in any order")
   func parts() throws {
-    let (disk, log, entries) = try Self.long(200)
+    let (disk, log, entries) = try Self.longLog(200)
     #expect(log.segments.count > 10)
     var reader = LogReader(disk)
-    var dice = Dice(seed: 3)
+    var random = SeededRandom(seed: 3)
     for _ in 0..<100 {
-      let start = Int(dice.below(UInt64(entries.count)))
-      let part = Array(entries[start...].prefix(Int(dice.below(12)) + 1))
+      let start = Int(random.below(UInt64(entries.count)))
+      let part = Array(entries[start...].prefix(Int(random.below(12)) + 1))
       #expect(reader.entries(at: Self.positions(part)) == part)
     }
     let scattered = stride(from: 1, to: entries.count, by: 17).map { entries[$0] }
@@ -37,9 +37,9 @@ struct LogReaderTests {
     #expect(reader.entries(at: []) == [])
   }
 
-  @Test("two that read in turns, each where it ended, do not make each other begin anew")
-  func trails() throws {
-    let (disk, _, entries) = try Self.long(200)
+  @Test("two interleaved sequential reads keep separate cursors")
+  func interleavedCursors() throws {
+    let (disk, _, entries) = try Self.longLog(200)
     func read(_ starts: [Int]) -> Int {
       let before = disk.bytesRead
       var reader = LogReader(disk)
@@ -54,98 +54,98 @@ struct LogReaderTests {
     #expect(read([3, 101]) == read([3]) + read([101]))
   }
 
-  @Test("a segment whose header is damaged gives nothing, and keeps nothing from the others")
+  @Test("a segment with a corrupt header is skipped without affecting others")
   func header() throws {
-    let (disk, _, entries) = try Self.long(60)
-    let places = try Sample.bodies(disk)
-    let last = try #require(places[LogIndex(61)])
+    let (disk, _, entries) = try Self.longLog(60)
+    let locations = try LogFixtures.bodyLocations(disk)
+    let last = try #require(locations[LogIndex(61)])
     for copy in [0, 4096] { disk.flip(last.path, bit: (copy + 20) * 8) }
     var reader = LogReader(disk)
     let read = reader.entries(at: Self.positions(entries))
-    #expect(read == entries.filter { places[$0.index]?.path != last.path })
+    #expect(read == entries.filter { locations[$0.index]?.path != last.path })
     #expect(read.count < entries.count)
   }
 
-  @Test("a reader that goes on where it ended does not read what is before that again")
-  func trail() throws {
-    let (disk, _, entries) = try Self.long(200)
+  @Test("sequential reads do not reread earlier records")
+  func sequentialReads() throws {
+    let (disk, _, entries) = try Self.longLog(200)
     let before = disk.bytesRead
     var reader = LogReader(disk)
     for start in stride(from: 0, to: entries.count, by: 5) {
       let part = Array(entries[start...].prefix(5))
       #expect(reader.entries(at: Self.positions(part)) == part)
     }
-    let inTurn = disk.bytesRead - before
+    let sequentialBytes = disk.bytesRead - before
     for start in stride(from: 0, to: entries.count, by: 5) {
       var fresh = LogReader(disk)
       _ = fresh.entries(at: Self.positions(Array(entries[start...].prefix(5))))
     }
-    #expect(disk.bytesRead - before - inTurn > inTurn)
+    #expect(disk.bytesRead - before - sequentialBytes > sequentialBytes)
   }
 
-  @Test("entries that others replaced are never taken for those at their places")
+  @Test("overwritten entries are not mistaken for their replacements")
   func replaced() throws {
-    let (disk, log) = try Sample.log()
-    try log.append(Sample.entries(1, 2...6))
+    let (disk, log) = try LogFixtures.log()
+    try log.append(LogFixtures.entries(1, 2...6))
     try log.sync()
-    let later = Sample.entries(2, 4...9)
+    let later = LogFixtures.entries(2, 4...9)
     try log.append(later)
     try log.sync()
     var reader = LogReader(disk)
-    let whole = [Sample.genesis] + Sample.entries(1, 2...3) + later
-    #expect(reader.entries(at: Self.positions(whole)) == whole)
+    let intact = [LogFixtures.genesis] + LogFixtures.entries(1, 2...3) + later
+    #expect(reader.entries(at: Self.positions(intact)) == intact)
     #expect(reader.entries(at: Self.positions(later)) == later)
-    #expect(reader.entries(at: [Sample.position(3, 5)]) == [])
+    #expect(reader.entries(at: [LogFixtures.position(3, 5)]) == [])
   }
 
-  @Test("what rotted is left out, unless it was filled since")
-  func rot() throws {
-    let (disk, log) = try Sample.log()
+  @Test("corrupt entries are omitted until repaired")
+  func corruptEntries() throws {
+    let (disk, log) = try LogFixtures.log()
     for range in [UInt64(2)...3, 4...6, 7...8] {
-      try log.append(Sample.entries(1, range))
+      try log.append(LogFixtures.entries(1, range))
       try log.sync()
     }
-    let place = try #require(try Sample.bodies(disk)[LogIndex(5)])
-    disk.flip(place.path, bit: (place.offset + 6) * 8)
+    let location = try #require(try LogFixtures.bodyLocations(disk)[LogIndex(5)])
+    disk.flip(location.path, bit: (location.offset + 6) * 8)
     var reader = LogReader(disk)
-    let wanted = (2...8).map { Sample.position(1, $0) }
-    let sound = Sample.entries(1, 2...3) + Sample.entries(1, 7...8)
-    #expect(reader.entries(at: wanted) == sound)
-    let later = try Sample.open(disk).log
-    try later.fill(Sample.entries(1, 4...6))
+    let wanted = (2...8).map { LogFixtures.position(1, $0) }
+    let intact = LogFixtures.entries(1, 2...3) + LogFixtures.entries(1, 7...8)
+    #expect(reader.entries(at: wanted) == intact)
+    let later = try LogFixtures.open(disk).log
+    try later.fill(LogFixtures.entries(1, 4...6))
     try later.sync()
-    #expect(reader.entries(at: wanted) == Sample.entries(1, 2...8))
+    #expect(reader.entries(at: wanted) == LogFixtures.entries(1, 2...8))
   }
 
-  @Test("a gap in a segment costs what is behind it there, and not the segments after it")
+  @Test("a gap loses the rest of its segment but not later segments")
   func gap() throws {
-    let (disk, _, entries) = try Self.long(60)
-    let places = try Sample.bodies(disk)
-    let first = try #require(places[LogIndex(2)])
-    // Both places of the second record's identity, and so the way to the third.
-    let second = try #require(places[LogIndex(5)])
+    let (disk, _, entries) = try Self.longLog(60)
+    let locations = try LogFixtures.bodyLocations(disk)
+    let first = try #require(locations[LogIndex(2)])
+    // Corrupt both copies of the second record's header, which makes the third unreachable.
+    let second = try #require(locations[LogIndex(5)])
     #expect(first.path == second.path)
     for offset in stride(from: second.offset - 64, to: second.offset + 12_000, by: 32) {
       disk.flip(second.path, bit: offset * 8)
     }
     var reader = LogReader(disk)
     let read = reader.entries(at: Self.positions(entries))
-    let behind = entries.filter { places[$0.index].map { $0.path != first.path } ?? false }
-    #expect(read.suffix(behind.count) == behind[...])
+    let laterEntries = entries.filter { locations[$0.index].map { $0.path != first.path } ?? false }
+    #expect(read.suffix(laterEntries.count) == laterEntries[...])
     #expect(read.count < entries.count)
     #expect(read == entries.filter { read.contains($0) })
   }
 
   @Test("segments that were recycled meanwhile, or a disk that cannot be read, give nothing")
-  func gone() throws {
-    let (disk, log, entries) = try Self.long(60)
+  func recycledSegments() throws {
+    let (disk, log, entries) = try Self.longLog(60)
     var reader = LogReader(disk)
     #expect(reader.entries(at: Self.positions(entries)).count == entries.count)
     for index in [UInt64(30), 60] {
-      try log.adopt(try Sample.write(disk, Sample.snapshot(1, index)))
+      try log.adopt(try LogFixtures.write(disk, LogFixtures.snapshot(1, index)))
     }
     try log.compact(through: LogIndex(60))
-    try log.clear(disk)
+    try log.runCleanupJobs(disk)
     #expect(reader.entries(at: Self.positions(Array(entries[1...3]))) == [])
     let last = Array(entries.suffix(2))
     #expect(reader.entries(at: Self.positions(last)) == last)
@@ -153,23 +153,24 @@ struct LogReaderTests {
 
   @Test("a sector that the disk cannot read costs its record alone")
   func unreadable() throws {
-    let (disk, _, entries) = try Self.long(60)
-    let places = try Sample.bodies(disk)
-    let place = try #require(places[LogIndex(5)])
-    disk.unreadable[place.path] = [place.offset / 4096]
+    let (disk, _, entries) = try Self.longLog(60)
+    let locations = try LogFixtures.bodyLocations(disk)
+    let location = try #require(locations[LogIndex(5)])
+    disk.unreadable[location.path] = [location.offset / 4096]
     var reader = LogReader(disk)
-    let sound = entries.filter { entry in
-      places[entry.index].map { $0.path != place.path || $0.offset != place.offset } ?? false
+    let intact = entries.filter { entry in
+      locations[entry.index].map { $0.path != location.path || $0.offset != location.offset }
+        ?? false
     }
-    #expect(sound.count == entries.count - 3)
-    #expect(reader.entries(at: Self.positions(entries)) == sound)
+    #expect(intact.count == entries.count - 3)
+    #expect(reader.entries(at: Self.positions(entries)) == intact)
   }
 
   @Test("an entry larger than what is read at once comes back whole")
   func large() throws {
-    let (disk, log) = try Sample.log()
+    let (disk, log) = try LogFixtures.log()
     let entries = [
-      Sample.entry(1, 2), Sample.entry(1, 3, size: 5 << 20), Sample.entry(1, 4),
+      LogFixtures.entry(1, 2), LogFixtures.entry(1, 3, size: 5 << 20), LogFixtures.entry(1, 4),
     ]
     for entry in entries {
       try log.append([entry])
@@ -177,6 +178,6 @@ struct LogReaderTests {
     }
     var reader = LogReader(disk)
     #expect(reader.entries(at: Self.positions(entries)) == entries)
-    #expect(reader.entries(at: [Sample.position(1, 3)]) == [entries[1]])
+    #expect(reader.entries(at: [LogFixtures.position(1, 3)]) == [entries[1]])
   }
 }

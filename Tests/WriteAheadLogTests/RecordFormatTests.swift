@@ -6,39 +6,41 @@ import Testing
 
 @testable import WriteAheadLog
 
-@Suite("The bytes of a record")
+@Suite("Record format")
 struct RecordFormatTests {
-  private func identity(
-    stored: Int = 29, raw: Int = 29, count: Int = 1, encoding: RecordIdentity.Encoding = .raw
-  ) -> RecordIdentity {
-    RecordIdentity(
+  private func header(
+    stored: Int = 29, raw: Int = 29, count: Int = 1, encoding: RecordHeader.Encoding = .raw
+  ) -> RecordHeader {
+    RecordHeader(
       kind: .append, encoding: encoding, sequence: 3, term: Term(2), first: LogIndex(5),
       count: count, offset: 4224, durable: 4224, stored: stored, raw: raw, previous: 77,
       checksum: 99)
   }
 
-  private func encoded(_ identity: RecordIdentity, for place: RecordIdentity.Place) -> [UInt8] {
-    var bytes = [UInt8](repeating: 0xff, count: OnDiskFormat.identitySize)
-    bytes.withUnsafeMutableBytes { identity.write(for: place, over: $0) }
+  private func encoded(_ header: RecordHeader, for placement: RecordHeader.Placement) -> [UInt8] {
+    var bytes = [UInt8](repeating: 0xff, count: OnDiskFormat.recordHeaderSize)
+    bytes.withUnsafeMutableBytes { header.write(for: placement, over: $0) }
     return bytes
   }
 
-  @Test("an identity is 64 bytes, and read only from the place it was written for")
-  func places() throws {
-    let value = identity()
-    for (place, other) in [(RecordIdentity.Place.head, RecordIdentity.Place.copy), (.copy, .head)] {
-      let bytes = encoded(value, for: place)
-      #expect(try RecordIdentity.decode(place, in: bytes, at: 0) == value)
-      #expect(try RecordIdentity.decode(other, in: bytes, at: 0) == nil)
+  @Test("a header is 64 bytes and decodes only in the placement it was written for")
+  func placements() throws {
+    let value = header()
+    for (placement, other) in [
+      (RecordHeader.Placement.head, RecordHeader.Placement.copy), (.copy, .head),
+    ] {
+      let bytes = encoded(value, for: placement)
+      #expect(try RecordHeader.decode(placement, in: bytes, at: 0) == value)
+      #expect(try RecordHeader.decode(other, in: bytes, at: 0) == nil)
     }
   }
 
   @Test("head and copy never share a sector, and records never overlap")
   func layout() {
-    var dice = Dice(seed: 8)
+    var random = SeededRandom(seed: 8)
     for _ in 0..<5000 {
-      let head = 4096 * (1 + Int(dice.below(50))) + (dice.chance(1, in: 2) ? 64 : 128)
-      let stored = 1 + Int(dice.below(20_000))
+      let head = 4096 * (1 + Int(random.below(50))) + (random.chance(1, in: 2) ? 64 : 128)
+      let stored = 1 + Int(random.below(20_000))
       let copy = OnDiskFormat.copyOffset(head: head, stored: stored)
       #expect((head + 63) / 4096 < copy / 4096)
       #expect(copy >= head + 64 + stored && copy - (head + 64 + stored) < 4096)
@@ -46,16 +48,16 @@ struct RecordFormatTests {
     }
   }
 
-  @Test("pitfall 53: an identity that claims too much is refused, however sound its checksum")
+  @Test("pitfall 53: a header with invalid sizes is rejected despite a valid checksum")
   func bounds() {
     let bad = [
-      identity(raw: Limits.rawRecord + 1), identity(count: 2), identity(count: 0),
-      identity(stored: 30, raw: 29, encoding: .lz4), identity(stored: 0, raw: 40, encoding: .lz4),
-      identity(stored: 30, raw: 40),
+      header(raw: Limits.rawRecord + 1), header(count: 2), header(count: 0),
+      header(stored: 30, raw: 29, encoding: .lz4), header(stored: 0, raw: 40, encoding: .lz4),
+      header(stored: 30, raw: 40),
     ]
     for value in bad {
-      #expect(throws: DecodingFault.self) {
-        try RecordIdentity.decode(.head, in: encoded(value, for: .head), at: 0)
+      #expect(throws: BinaryDecodingError.self) {
+        try RecordHeader.decode(.head, in: encoded(value, for: .head), at: 0)
       }
     }
   }
@@ -65,12 +67,12 @@ struct RecordFormatTests {
     for (size, random, compressed) in [
       (8000, false, false), (8192, false, true), (9000, true, false), (500_000, false, true),
     ] {
-      let (disk, log) = try Sample.log()
+      let (disk, log) = try LogFixtures.log()
       let entry =
         random
-        ? Sample.entry(1, 2, size: size)
+        ? LogFixtures.entry(1, 2, size: size)
         : Entry(
-          position: Sample.position(1, 2), logTime: .zero,
+          position: LogFixtures.position(1, 2), logTime: .zero,
           payload: .command([UInt8](repeating: 7, count: size)[...]))
       try log.append([entry])
       try log.sync()
@@ -80,21 +82,21 @@ struct RecordFormatTests {
       }
       #expect(found.last?.isCompressed == compressed, "\(size)")
       #expect(found.last?.raw == size + EntryFormat.headerSize)
-      #expect(try Sample.recover(disk).entries.last == entry)
+      #expect(try LogFixtures.recover(disk).entries.last == entry)
     }
   }
 
-  @Test("pitfall 53: the checksum covers the identity's fields and the bytes as stored")
+  @Test("pitfall 53: the checksum covers the header fields and the stored bytes")
   func coverage() throws {
     let body = [UInt8](repeating: 1, count: 40)
-    let value = identity(stored: 40, raw: 40)
+    let value = header(stored: 40, raw: 40)
     let sum = body.withUnsafeBytes { value.checksum(over: $0) }
     for i in body.indices {
       var other = body
       other[i] ^= 1
       #expect(other.withUnsafeBytes { value.checksum(over: $0) } != sum)
     }
-    let renamed = RecordIdentity(
+    let renamed = RecordHeader(
       kind: .append, encoding: .raw, sequence: 3, term: Term(3), first: LogIndex(5), count: 1,
       offset: 4224, durable: 4224, stored: 40, raw: 40, previous: 77)
     #expect(body.withUnsafeBytes { renamed.checksum(over: $0) } != sum)
@@ -102,20 +104,21 @@ struct RecordFormatTests {
 
   @Test("pitfall 53: a body that is no LZ4, or of another length, is refused and never trusted")
   func compressedNoise() {
-    var dice = Dice(seed: 53)
+    var random = SeededRandom(seed: 53)
     for _ in 0..<3000 {
-      let stored = (0..<1 + Int(dice.below(200))).map { _ in UInt8(truncatingIfNeeded: dice.next())
+      let stored = (0..<1 + Int(random.below(200))).map { _ in
+        UInt8(truncatingIfNeeded: random.next())
       }
-      let value = identity(
-        stored: stored.count, raw: stored.count + 29 + Int(dice.below(100_000)), encoding: .lz4)
-      #expect(throws: DecodingFault.self) { try RecordBody.unpack(stored[...], as: value) }
+      let value = header(
+        stored: stored.count, raw: stored.count + 29 + Int(random.below(100_000)), encoding: .lz4)
+      #expect(throws: BinaryDecodingError.self) { try RecordBody.decode(stored[...], as: value) }
     }
   }
 
   @Test("a record of a newer version is refused by its version")
   func version() throws {
-    let (disk, log) = try Sample.log()
-    try log.append([Sample.entry(1, 2)])
+    let (disk, log) = try LogFixtures.log()
+    try log.append([LogFixtures.entry(1, 2)])
     try log.sync()
     var bytes = disk.bytes("wal/1.log")
     let head = OnDiskFormat.firstRecord
@@ -125,24 +128,24 @@ struct RecordFormatTests {
     bytes.replaceSubrange(head + 60..<head + 64, with: writer.bytes)
     disk.setBytes("wal/1.log", bytes)
     #expect(
-      throws: LogFault.unsupportedVersion(path: "wal/1.log", found: 3, supported: 2)
-    ) { _ = try Sample.open(disk) }
+      throws: LogError.unsupportedVersion(path: "wal/1.log", found: 3, supported: 2)
+    ) { _ = try LogFixtures.open(disk) }
   }
 
   @Test("random bytes in place of any part of a log never trap and never invent an entry")
   func fuzz() throws {
-    let (disk, slots) = try DamageTests.sample()
+    let (disk, slots) = try LogCorruptionTests.sample()
     let positions = slots.map(\.position)
-    var dice = Dice(seed: 404)
+    var random = SeededRandom(seed: 404)
     for round in 0..<1500 {
       let damaged = disk.copy()
-      let path = DamageTests.segments[Int(dice.below(3))]
+      let path = LogCorruptionTests.segments[Int(random.below(3))]
       var bytes = damaged.bytes(path)
-      let start = Int(dice.below(UInt64(bytes.count)))
-      let end = min(bytes.count, start + Int(dice.below(round % 3 == 0 ? 9000 : 90)))
-      for i in start..<end { bytes[i] = UInt8(truncatingIfNeeded: dice.next()) }
+      let start = Int(random.below(UInt64(bytes.count)))
+      let end = min(bytes.count, start + Int(random.below(round % 3 == 0 ? 9000 : 90)))
+      for i in start..<end { bytes[i] = UInt8(truncatingIfNeeded: random.next()) }
       damaged.setBytes(path, bytes)
-      guard let recovery = try? Sample.open(damaged).recovery else { continue }
+      guard let recovery = try? LogFixtures.open(damaged).recovery else { continue }
       #expect(positions.starts(with: recovery.slots.map(\.position)))
       for (found, expected) in zip(recovery.slots, slots) where found != expected {
         #expect(found == .faulty(expected.position))

@@ -40,21 +40,23 @@ struct AlternativeSpellingTests {
       try #require(try parse(line) as? Command, "\(line)")
     }
     let addresses = "--peer a:1 --client a:2"
-    let add = try command("member add \(text) --replace \(text) \(addresses)", MemberAdd.self)
-    let replace = try command("member replace \(text) \(text) \(addresses)", MemberReplace.self)
+    let add = try command(
+      "member add \(text) --replace \(text) \(addresses)", MemberAddCommand.self)
+    let replace = try command(
+      "member replace \(text) \(text) \(addresses)", MemberReplaceCommand.self)
     let restore = "snapshot restore file --data dir --members 3=a:1/a:2 --node \(text)"
-    let ids: [NodeText?] = [
+    let ids: [NodeIDArgument?] = [
       add.id, add.replace, replace.old, replace.new,
-      try command("member address \(text) \(addresses)", MemberAddress.self).id,
+      try command("member address \(text) \(addresses)", MemberAddressCommand.self).id,
       try command("member promote \(text)", MemberCommand.Promote.self).id,
       try command("member demote \(text)", MemberCommand.Demote.self).id,
       try command("member remove \(text)", MemberCommand.Remove.self).id,
-      try command("member token --node \(text)", MemberToken.self).node,
+      try command("member token --node \(text)", MemberTokenCommand.self).node,
       try command("node drain \(text)", NodeCommand.Drain.self).id,
       try command("node undrain \(text)", NodeCommand.Undrain.self).id,
       try command("address move 10.0.0.50 --to \(text)", AddressCommand.Move.self).to,
-      try command("cluster up --node \(text)", ClusterUp.self).node,
-      try command(restore, SnapshotRestore.self).node,
+      try command("cluster up --node \(text)", ClusterUpCommand.self).node,
+      try command(restore, SnapshotRestoreCommand.self).node,
     ]
     // Messages print the bare number, whichever form was typed.
     for id in ids { #expect(id?.number == 3 && id?.description == "3") }
@@ -63,7 +65,7 @@ struct AlternativeSpellingTests {
 
   @Test("nothing else is a node ID", arguments: ["", "n", "nn3", "N3", "n3x", "n-3", "node3"])
   func invalidNodeID(text: String) {
-    #expect(NodeText(argument: text) == nil)
+    #expect(NodeIDArgument(argument: text) == nil)
   }
 
   @Test("3 and n3 are duplicates in a list")
@@ -93,14 +95,14 @@ struct AlternativeSpellingTests {
       ("ann http://kv.example", "http://kv.example", "ann"), ("ann.smith", nil, "ann.smith"),
       ("ann:1234", nil, "ann:1234"),
     ] as [(String, String?, String?)])
-  func login(words: String, url: String?, user: String?) throws {
-    let login = try #require(try parse("login \(words)") as? LoginCommand)
+  func login(arguments: String, url: String?, user: String?) throws {
+    let login = try #require(try parse("login \(arguments)") as? LoginCommand)
     #expect(login.url == url && login.user == user)
   }
 
   @Test("an endpoint without a port has port 7379")
   func defaultPort() throws {
-    let endpoints = try ConnectionOptions.named("10.0.0.1,https://kv.example/,[fd00::1]")
+    let endpoints = try ConnectionOptions.parseEndpoints("10.0.0.1,https://kv.example/,[fd00::1]")
     #expect(endpoints?.map(\.port) == [7379, 7379, 7379])
   }
 }

@@ -11,7 +11,7 @@ struct ClientCertificatesTests {
   private let now = Date()
 
   private func issue() throws -> (certificate: String, key: String) {
-    let issued = try Authority(at: now).issue(to: .user("ann"), at: now)
+    let issued = try CertificateAuthority(at: now).issue(to: .user("ann"), at: now)
     return (try issued.chainText, issued.keyText)
   }
 
@@ -20,9 +20,9 @@ struct ClientCertificatesTests {
     let data = NSTemporaryDirectory() + "kvctl-test-" + UUID().uuidString
     try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: false)
     defer { try? FileManager.default.removeItem(atPath: data) }
-    let folder = CertificateFolder(in: data)
-    try folder.write(Authority(at: now), for: .node(1, since: 0), hosts: [], at: now)
-    let certificates = try ClientCertificates(of: folder, at: now)
+    let directory = CertificateDirectory(in: data)
+    try directory.write(CertificateAuthority(at: now), for: .node(1, since: 0), hosts: [], at: now)
+    let certificates = try ClientCertificates(of: directory, at: now)
     let seen = [0, 1, 1800, -7200].map { certificates.current(at: now + $0).certificate }
     #expect(seen[0] != nil && seen[0] == seen[1])
     #expect(Set(seen).count == 3)
@@ -33,7 +33,7 @@ struct ClientCertificatesTests {
     let (old, new) = (try issue(), try issue())
     let (certificate, key) = (try TemporaryFile(old.certificate), try TemporaryFile(old.key))
     let certificates = try ClientCertificates(
-      authority: nil, certificate: certificate.path, key: key.path)
+      ca: nil, certificate: certificate.path, key: key.path)
     try new.certificate.write(toFile: certificate.path, atomically: true, encoding: .utf8)
     #expect(certificates.current().certificate == old.certificate)
     try new.key.write(toFile: key.path, atomically: true, encoding: .utf8)
@@ -46,9 +46,9 @@ struct ClientCertificatesTests {
     let (certificate, key) = (
       try TemporaryFile(issue().certificate), try TemporaryFile(issue().key)
     )
-    func message(_ authority: String?, _ certificate: String?, _ key: String?) -> String {
+    func message(_ ca: String?, _ certificate: String?, _ key: String?) -> String {
       #expect(throws: CommandFailure.self) {
-        try ClientCertificates(authority: authority, certificate: certificate, key: key)
+        try ClientCertificates(ca: ca, certificate: certificate, key: key)
       }?.message ?? ""
     }
     #expect(message(nil, certificate.path, nil).contains("add --key"))

@@ -35,7 +35,7 @@ private func creation(_ directory: String, nodes: Int = 3) -> ClusterCreation {
   ClusterCreation(
     directory: directory,
     nodes: (1...nodes).map { number in
-      NodeFile(
+      BasicNodeConfiguration(
         id: UInt64(number),
         client: HostPort(host: "127.0.0.1", port: UInt16(7380 + number)),
         peer: HostPort(host: "127.0.0.1", port: UInt16(7390 + number)),
@@ -51,9 +51,9 @@ private func findings(_ directory: String) throws -> [LogFinding] {
 
 private func wipe(_ directory: String) throws {
   let files = PosixFileSystem(root: directory)
-  for folder in ["wal", "snapshots"] {
-    for name in try files.list(folder) { try files.remove("\(folder)/\(name)") }
-    rmdir("\(directory)/\(folder)")
+  for subdirectory in ["wal", "snapshots"] {
+    for name in try files.list(subdirectory) { try files.remove("\(subdirectory)/\(name)") }
+    rmdir("\(directory)/\(subdirectory)")
   }
   for name in try files.list("") { try files.remove(name) }
 }
@@ -65,21 +65,21 @@ struct ClusterCreationTests {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
     try creation(directory).run()
-    var geneses: [Entry] = []
+    var genesisEntries: [Entry] = []
     for number in 1...3 {
       for finding in try findings("\(directory)/n\(number)") {
         switch finding {
         case .record(_, let entries):
-          geneses += entries.filter { if case .genesis = $0.payload { true } else { false } }
+          genesisEntries += entries.filter { if case .genesis = $0.payload { true } else { false } }
         case .identity(let identity): #expect(identity.node == NodeID(UInt64(number)))
         case .ballot, .snapshot, .segment: break
         case .faulty, .tornTail, .damage: Issue.record("\(finding)")
         }
       }
     }
-    #expect(geneses.count == 3)
-    #expect(Set(geneses).count == 1)
-    guard case .genesis(_, let membership)? = geneses.first?.payload else {
+    #expect(genesisEntries.count == 3)
+    #expect(Set(genesisEntries).count == 1)
+    guard case .genesis(_, let membership)? = genesisEntries.first?.payload else {
       Issue.record("no genesis")
       return
     }
@@ -89,7 +89,7 @@ struct ClusterCreationTests {
     #expect(membership.members[NodeID(2)]?.peerAddress == "127.0.0.1:7392")
   }
 
-  @Test("what init wrote, up reads", .optimized)
+  @Test("cluster up reads the node files written by cluster init", .optimized)
   func nodeFiles() throws {
     let temporary = try TemporaryDirectory()
     let creation = creation(temporary.path + "/c")
@@ -136,7 +136,7 @@ struct ClusterCreationTests {
     #expect(failure?.message.contains("restore") == true)
     #expect(try findings(directory + "/n1") == before)
     #expect(try LocalCluster.names(in: directory + "/n2").isEmpty)
-    // The same when the directories are gone altogether.
+    // Creation also fails if the directories themselves are missing.
     for node in ["/n2", "/n3"] { rmdir(directory + node) }
     #expect(throws: CommandFailure.self) { try creation(directory).run() }
     #expect(try LocalCluster.nodeDirectories(directory) == [directory + "/n1"])
@@ -166,7 +166,7 @@ struct ClusterCreationTests {
     for path in roots { #expect(rmdir(path + "/lost+found") == 0, "it was touched") }
   }
 
-  /// What a creation leaves that ended after it had prepared all nodes.
+  /// Reproduces the state of a creation that was interrupted after staging all nodes.
   private func prepare(_ directory: String) throws {
     try creation(directory).run()
     for number in 1...3 {
@@ -194,7 +194,7 @@ struct ClusterCreationTests {
       ])
   }
 
-  @Test("one that was interrupted after that is finished: the first node may have run", .optimized)
+  @Test("a creation interrupted after the first node got its data is completed", .optimized)
   func interruptedLate() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -208,7 +208,7 @@ struct ClusterCreationTests {
     #expect(Set(clusters).count == 1)
   }
 
-  @Test("a creation that fails leaves no name taken and no disk full")
+  @Test("a failed creation leaves no files behind")
   func failed() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
@@ -220,24 +220,24 @@ struct ClusterCreationTests {
     #expect(try LocalCluster.names(in: temporary.path).isEmpty)
   }
 
-  @Test("what is created fresh takes no files of others with it", .optimized)
+  @Test("removing a cluster fails if its directory contains unrelated files", .optimized)
   func removal() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
     try creation(directory).run()
-    let thesis = directory + "/n2/thesis"
-    #expect(mkdir(thesis, 0o700) == 0)
+    let unrelatedDirectory = directory + "/n2/thesis"
+    #expect(mkdir(unrelatedDirectory, 0o700) == 0)
     let failure = #expect(throws: CommandFailure.self) { try DirectoryRemoval.remove(directory) }
     #expect(failure?.message.contains("thesis") == true)
     #expect(try LocalCluster(directory: directory).nodes.count == 3)
-    #expect(rmdir(thesis) == 0)
+    #expect(rmdir(unrelatedDirectory) == 0)
   }
 }
 
 @Suite("A cluster's directory is moved and copied")
 struct MovedClusterTests {
-  /// As release 67a7e5d wrote it: with the place where it was made.
-  private func old(_ directory: String) throws {
+  /// Creates a cluster as release 67a7e5d did, with the absolute data path in each node.yaml.
+  private func createLegacyCluster(_ directory: String) throws {
     try creation(directory).run()
     for number in 1...3 {
       let path = "\(directory)/n\(number)"
@@ -249,11 +249,11 @@ struct MovedClusterTests {
     }
   }
 
-  @Test("a moved one runs where it is, also one that says where it was made", .optimized)
+  @Test("a moved cluster uses its new location, even if node.yaml has the old path", .optimized)
   func moved() throws {
     let temporary = try TemporaryDirectory()
     let (first, second) = (temporary.path + "/c", temporary.path + "/moved")
-    try old(first)
+    try createLegacyCluster(first)
     #expect(rename(first, second) == 0)
     #expect(
       try LocalCluster(directory: second).nodes.map(\.data) == (1...3).map { "\(second)/n\($0)" })
@@ -261,13 +261,13 @@ struct MovedClusterTests {
   }
 
   @Test(
-    "a copy runs on the copy while the original stands, also where the copy lost a disk", .optimized
+    "a copied cluster never uses the original's data, even if its own is missing", .optimized
   )
   func copied() throws {
     let temporary = try TemporaryDirectory()
     let (first, second) = (temporary.path + "/c", temporary.path + "/moved")
-    try old(first)
-    // A copy as far as the names go.
+    try createLegacyCluster(first)
+    // Copy only the node directories and their node.yaml, without data.
     for number in 1...3 {
       let path = "\(second)/n\(number)"
       try PosixFileSystem(root: path).makeRoot()
@@ -278,18 +278,18 @@ struct MovedClusterTests {
       try LocalCluster(directory: second).nodes.map(\.data) == (1...3).map { "\(second)/n\($0)" })
   }
 
-  @Test("data that somebody moved to another disk, and said so, is used there", .optimized)
-  func elsewhere() throws {
+  @Test("a data directory configured on another disk is used", .optimized)
+  func externalDataDirectory() throws {
     let temporary = try TemporaryDirectory()
     let directory = temporary.path + "/c"
-    try old(directory)
-    let place = temporary.path + "/disk"
-    #expect(mkdir(place, 0o700) == 0)
-    defer { rmdir(place) }
+    try createLegacyCluster(directory)
+    let dataPath = temporary.path + "/disk"
+    #expect(mkdir(dataPath, 0o700) == 0)
+    defer { rmdir(dataPath) }
     let path = directory + "/n2/node.yaml"
     let text = String(decoding: try InputFile(path).readAll(limit: 10_000), as: UTF8.self)
-    try ClusterCreation.write(text.replacing("\(directory)/n2", with: place), to: path)
-    #expect(try LocalCluster(directory: directory).nodes[1].data == place)
-    #expect(try LocalCluster.dataDirectories(directory).contains(place))
+    try ClusterCreation.write(text.replacing("\(directory)/n2", with: dataPath), to: path)
+    #expect(try LocalCluster(directory: directory).nodes[1].data == dataPath)
+    #expect(try LocalCluster.dataDirectories(directory).contains(dataPath))
   }
 }

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("kvctl load: Consul exports")
 struct ConsulExportTests {
-  private final class Warnings: ProgressMonitor {
+  private final class WarningRecorder: ProgressMonitor {
     let all = Mutex<[String]>([])
     var isInterrupted: Bool { false }
 
@@ -20,15 +20,16 @@ struct ConsulExportTests {
   }
 
   private static let host = #"{"key":"shop/host","flags":0,"value":"ZGIuaW50ZXJuYWw="}"#
-  private static let folder = #"{"key":"a \"}{\\/","flags":0,"value":""}"#
+  private static let directory = #"{"key":"a \"}{\\/","flags":0,"value":""}"#
   private static let expected = ["shop/host=db.internal", #"a "}{\/="#]
 
-  private let warnings = Warnings()
+  private let warnings = WarningRecorder()
 
   private func read(
-    _ text: String, _ ending: String = ".json", _ options: RecordOptions = RecordOptions()
+    _ text: String, _ suffix: String = ".json",
+    _ options: RecordParsingOptions = RecordParsingOptions()
   ) throws -> [String] {
-    let file = try TemporaryFile(Array(text.utf8), ending: ending)
+    let file = try TemporaryFile(Array(text.utf8), suffix: suffix)
     var source = RecordSource(try TextInput(file.path), options, monitor: warnings)
     try source.check()
     var found: [String] = []
@@ -39,33 +40,35 @@ struct ConsulExportTests {
   }
 
   private func rejection(
-    _ text: String, _ ending: String = ".json", _ options: RecordOptions = RecordOptions()
+    _ text: String, _ suffix: String = ".json",
+    _ options: RecordParsingOptions = RecordParsingOptions()
   ) -> String {
-    #expect(throws: CommandFailure.self) { try read(text, ending, options) }?.message ?? ""
+    #expect(throws: CommandFailure.self) { try read(text, suffix, options) }?.message ?? ""
   }
 
   @Test("an export is recognized and decoded in any layout", arguments: [".json", ".txt"])
-  func layouts(ending: String) throws {
+  func layouts(suffix: String) throws {
     for space in ["", "\n\t", "\r\n  "] {
-      let text = "[\(space)\(Self.host),\(space)\(Self.folder)\(space)]\(space)"
-      #expect(try read(text, ending) == Self.expected)
+      let text = "[\(space)\(Self.host),\(space)\(Self.directory)\(space)]\(space)"
+      #expect(try read(text, suffix) == Self.expected)
     }
-    #expect(try read("[]\n", ending) == [])
-    #expect(try read("[\(Self.host)]", ending, RecordOptions(expectsJSON: true)).count == 1)
+    #expect(try read("[]\n", suffix) == [])
+    #expect(try read("[\(Self.host)]", suffix, RecordParsingOptions(expectsJSON: true)).count == 1)
     let api = #"[{"LockIndex":0,"Key":"a","Flags":0,"Value":null,"CreateIndex":7}]"#
-    #expect(try read(api, ending) == ["a="])
+    #expect(try read(api, suffix) == ["a="])
   }
 
   @Test("records one per line are ambiguous, so they need --format")
   func lines() throws {
-    let text = "\(Self.host)\n\(Self.folder)\n"
+    let text = "\(Self.host)\n\(Self.directory)\n"
     #expect(rejection(text).contains("--format consul"))
     #expect(rejection(text, ".txt").contains("--format consul"))
-    #expect(rejection(text, ".txt", RecordOptions(expectsJSON: true)).contains("--format consul"))
+    #expect(
+      rejection(text, ".txt", RecordParsingOptions(expectsJSON: true)).contains("--format consul"))
     #expect(rejection(#"{"Key":"a","Flags":0,"Value":"YQ=="}"#).contains("--format consul"))
-    #expect(try read(text, ".json", RecordOptions(format: .consul)) == Self.expected)
+    #expect(try read(text, ".json", RecordParsingOptions(format: .consul)) == Self.expected)
     #expect(warnings.all.withLock { $0.isEmpty })
-    let verbatim = try read(text, ".json", RecordOptions(format: .ndjson))
+    let verbatim = try read(text, ".json", RecordParsingOptions(format: .ndjson))
     #expect(verbatim.first == "shop/host=ZGIuaW50ZXJuYWw=")
     #expect(warnings.all.withLock { $0.count == 1 && $0[0].contains("base64") })
   }
@@ -87,9 +90,10 @@ struct ConsulExportTests {
 
   @Test("an export that is cut off anywhere is rejected")
   func truncation() {
-    let text = "[\(Self.host),\n\(Self.folder)]"
+    let text = "[\(Self.host),\n\(Self.directory)]"
     for length in 1..<text.count {
-      let message = rejection(String(text.prefix(length)), ".json", RecordOptions(format: .consul))
+      let message = rejection(
+        String(text.prefix(length)), ".json", RecordParsingOptions(format: .consul))
       #expect(message.contains("truncated"), "after \(length) bytes")
     }
   }
@@ -112,12 +116,12 @@ struct ConsulExportTests {
     let value = String(
       decoding: Base64.encoded(Bytes(repeating: 0xff, count: 200_000)), as: UTF8.self)
     let records = (0..<8).map { #"{"key":"ü\#($0)","flags":0,"value":"\#(value)"}"# }
-    let file = try TemporaryFile(Array("[\(records.joined(separator: ","))]".utf8), ending: ".json")
-    var first = RecordSource(try TextInput(file.path), RecordOptions())
-    var mark = InputMark()
-    for _ in 0..<7 { mark = try first.next()?.end ?? mark }
-    var second = RecordSource(try TextInput(file.path), RecordOptions())
-    try second.skip(to: mark)
+    let file = try TemporaryFile(Array("[\(records.joined(separator: ","))]".utf8), suffix: ".json")
+    var first = RecordSource(try TextInput(file.path), RecordParsingOptions())
+    var position = InputPosition()
+    for _ in 0..<7 { position = try first.next()?.end ?? position }
+    var second = RecordSource(try TextInput(file.path), RecordParsingOptions())
+    try second.skip(to: position)
     let last = try second.next()
     #expect(last?.key == Bytes("ü7".utf8) && last?.value.count == 200_000)
   }

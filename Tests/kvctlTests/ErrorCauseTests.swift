@@ -30,7 +30,7 @@ struct ErrorCauseTests {
 
   @Test("The cause affects neither equality nor the peer format, and survives forwarding")
   func forwarding() throws {
-    let error = ClientError.superseded(NodeID(1), remark: NodeStatus.supersededRemark)
+    let error = ClientError.superseded(NodeID(1), warning: NodeStatus.supersededWarning)
     let plain = ClientError(error.code, error.message, outcome: .notApplied, retryable: true)
     #expect(error.isSuperseded && !plain.isSuperseded)
     #expect(Set([error, plain]).count == 1)
@@ -40,19 +40,19 @@ struct ErrorCauseTests {
 
   @Test("A TLS failure keeps its cause in the operation's result, and counts as a response")
   func tlsFailures() {
-    let failures: [ExchangeFailure] = [
+    let failures: [ExchangeError] = [
       .tlsRejected("x"), .notSent("x", cause: .tlsRejected), .lost("x", cause: .tlsProtocol),
     ]
     for failure in failures {
-      for effect in [Effect.read, .write(ifUnknown: .fail)] {
-        let error = effect.verdict(AttemptFailure(failure, at: endpoint), isUnknown: true)
-        #expect(error.cause == failure.cause && !error.isSilence)
+      for effect in [RequestEffect.read, .write(ifUnknown: .fail)] {
+        let error = effect.finalError(AttemptFailure(failure, at: endpoint), isUnknown: true)
+        #expect(error.cause == failure.cause && !error.isNoResponse)
       }
     }
   }
 
   @Test("Words in a host name do not turn a timeout into a TLS failure")
   func hostName() {
-    #expect(AttemptFailure(.timedOut, at: endpoint).error.isSilence)
+    #expect(AttemptFailure(.timedOut, at: endpoint).error.isNoResponse)
   }
 }

@@ -11,10 +11,10 @@ private func parse(_ text: String) -> Bytes? { try? EscapedText.parse(Array(text
 struct EscapedTextTests {
   @Test("what is written reads back as the same bytes, on one line and without a tab")
   func roundTrip() {
-    var dice = Dice(seed: 5)
+    var random = SeededRandom(seed: 5)
     for _ in 0..<2000 {
-      let bytes = (0..<Int(dice.below(12))).map { _ in
-        dice.chance(1, in: 2) ? UInt8(dice.below(128)) : UInt8(dice.below(256))
+      let bytes = (0..<Int(random.below(12))).map { _ in
+        random.chance(1, in: 2) ? UInt8(random.below(128)) : UInt8(random.below(256))
       }
       var text: [UInt8] = []
       EscapedText.write(bytes[...], into: &text)
@@ -37,9 +37,11 @@ struct EscapedTextTests {
   }
 
   @Test(
-    "an escape that does not exist is refused where it stands",
+    "an invalid escape is rejected with its offset",
     arguments: [(#"\"#, 0), (#"ab\q"#, 2), (#"\x"#, 0), (#"\x1"#, 0), (#"a\xzz"#, 1), (#"\0"#, 0)])
-  func faults(text: String, at: Int) {
-    #expect(throws: EscapedText.Fault(at: at)) { try EscapedText.parse(Array(text.utf8)[...]) }
+  func invalidEscapes(text: String, at: Int) {
+    #expect(throws: EscapedText.InvalidEscapeError(at: at)) {
+      try EscapedText.parse(Array(text.utf8)[...])
+    }
   }
 }

@@ -15,7 +15,7 @@ struct HelpExampleTests {
         #expect(example.hasPrefix("  kvctl "), "\(example)")
         let arguments = Array(Self.words(of: example).dropFirst())
         do {
-          // The second also applies the reordering that the binary does first.
+          // The second parse also reorders the arguments, as the kvctl executable does.
           for parsed in [try Kvctl.parseAsRoot(arguments), try Kvctl.parsed(arguments)] {
             #expect(String(reflecting: type(of: parsed)) == name, "\(example)")
           }

@@ -8,21 +8,21 @@ import Testing
 struct LatencyHistogramTests {
   @Test("every percentile lies within 0.8 % of a sorted list's")
   func oracle() {
-    var dice = Dice(seed: 11)
+    var random = SeededRandom(seed: 11)
     for round in 0..<20 {
       var histogram = LatencyHistogram()
       var sorted: [UInt64] = []
-      for _ in 0..<(1 + Int(dice.below(2000))) {
-        let value = dice.next() >> dice.below(64)
+      for _ in 0..<(1 + Int(random.below(2000))) {
+        let value = random.next() >> random.below(64)
         histogram.record(value)
         sorted.append(value)
       }
       sorted.sort()
-      for share in [0.0, 0.1, 0.5, 0.9, 0.99, 0.999, 1] {
-        let rank = max(1, Int((share * Double(sorted.count)).rounded(.up)))
+      for quantile in [0.0, 0.1, 0.5, 0.9, 0.99, 0.999, 1] {
+        let rank = max(1, Int((quantile * Double(sorted.count)).rounded(.up)))
         let exact = sorted[rank - 1]
-        let told = histogram.percentile(share)
-        #expect(told >= exact && told - exact <= exact / 128, "round \(round), \(share)")
+        let reported = histogram.percentile(quantile)
+        #expect(reported >= exact && reported - exact <= exact / 128, "round \(round), \(quantile)")
       }
       #expect(histogram.largest == sorted.last)
     }
@@ -43,10 +43,10 @@ struct LatencyHistogramTests {
 
   @Test("merging is recording everything in one")
   func merge() {
-    var dice = Dice(seed: 3)
+    var random = SeededRandom(seed: 3)
     var (one, two, both) = (LatencyHistogram(), LatencyHistogram(), LatencyHistogram())
     for number in 0..<1000 {
-      let value = dice.below(1 << 40)
+      let value = random.below(1 << 40)
       if number % 3 == 0 { one.record(value) } else { two.record(value) }
       both.record(value)
     }
@@ -56,7 +56,7 @@ struct LatencyHistogramTests {
     #expect(one.largest == both.largest)
   }
 
-  @Test("nothing recorded is zero")
+  @Test("an empty histogram reports zero")
   func empty() {
     #expect(LatencyHistogram().percentile(0.99) == 0)
     #expect(LatencyHistogram().mean == 0)

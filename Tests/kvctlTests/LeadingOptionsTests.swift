@@ -8,7 +8,7 @@ struct LeadingOptionsTests {
     LeadingOptions.moved(line.split(separator: " ").map(String.init)).joined(separator: " ")
   }
 
-  @Test("what stands before a subcommand moves right behind it")
+  @Test("leading options are moved directly after the subcommand")
   func moves() {
     #expect(
       moved("--endpoints 10.77.0.11:7379 status -o json")
@@ -23,7 +23,7 @@ struct LeadingOptionsTests {
     #expect(moved("--timeout 1s put status get") == "put --timeout 1s status get")
   }
 
-  @Test("what does not begin with an option, or names no subcommand, stays as it is")
+  @Test("arguments without a leading option or a subcommand are unchanged")
   func stays() {
     #expect(moved("status -o json") == "status -o json")
     #expect(moved("--help") == "--help")
@@ -42,7 +42,7 @@ struct LeadingOptionsTests {
     #expect(two.connection.endpoints == "b:2")
   }
 
-  @Test("a command without such an option refuses it, wherever it stands")
+  @Test("an unsupported option is rejected before the subcommand too")
   func refused() {
     #expect(throws: (any Error).self) {
       try Kvctl.parsed(["--endpoints", "a:1", "cluster", "down"])

@@ -6,15 +6,16 @@ import Testing
 @testable import ClusterAdmin
 @testable import kvctl
 
-@Suite("Who listens on this machine")
+@Suite("Local listening sockets")
 struct ListeningSocketTests {
   private func socket(_ address: String, _ port: UInt16) throws -> ListeningSocket {
     let bytes = try #require(IPAddress(address)).bytes
     let text = stride(from: 0, to: bytes.count, by: 4).map { start in
       bytes[start..<start + 4].reversed().map(Self.digits).joined()
     }.joined()
-    let place = "\(text):\(Self.digits(UInt8(port >> 8)))\(Self.digits(UInt8(port & 0xff)))"
-    let line = "   0: \(place) 00000000:0000 0A 00000000:00000000 00:00000000 00000000 0 0 4711 1"
+    let localAddress = "\(text):\(Self.digits(UInt8(port >> 8)))\(Self.digits(UInt8(port & 0xff)))"
+    let line =
+      "   0: \(localAddress) 00000000:0000 0A 00000000:00000000 00:00000000 00000000 0 0 4711 1"
     return try #require(ListeningSocket(line: line[...]))
   }
 
@@ -36,26 +37,26 @@ struct ListeningSocketTests {
 
   @Test("a wildcard serves every address of its family, :: of both")
   func wildcards() throws {
-    let place = try #require(IPAddress("10.0.0.1"))
-    #expect(try socket("0.0.0.0", 80).serves(place, 80))
-    #expect(try socket("::", 80).serves(place, 80))
-    #expect(try !socket("10.0.0.2", 80).serves(place, 80))
-    #expect(try !socket("0.0.0.0", 81).serves(place, 80))
+    let localAddress = try #require(IPAddress("10.0.0.1"))
+    #expect(try socket("0.0.0.0", 80).serves(localAddress, 80))
+    #expect(try socket("::", 80).serves(localAddress, 80))
+    #expect(try !socket("10.0.0.2", 80).serves(localAddress, 80))
+    #expect(try !socket("0.0.0.0", 81).serves(localAddress, 80))
     #expect(try !socket("0.0.0.0", 80).serves(#require(IPAddress("::1")), 80))
   }
 
   @Test("without endpoints the local cluster is asked, else the node at the usual port, never both")
-  func usual() throws {
+  func defaultEndpoints() throws {
     let local = Endpoint.localCluster
-    #expect(ConnectionOptions.usual([]) == local)
+    #expect(ConnectionOptions.defaultEndpoints([]) == local)
     let node = try socket("10.0.0.1", 7379)
-    #expect(ConnectionOptions.usual([node]) == [Endpoint(host: "10.0.0.1", port: 7379)])
-    #expect(ConnectionOptions.usual([node, try socket("127.0.0.1", 7382)]) == local)
-    #expect(ConnectionOptions.usual([node, try socket("127.0.0.100", 7379)]) == local)
+    #expect(ConnectionOptions.defaultEndpoints([node]) == [Endpoint(host: "10.0.0.1", port: 7379)])
+    #expect(ConnectionOptions.defaultEndpoints([node, try socket("127.0.0.1", 7382)]) == local)
+    #expect(ConnectionOptions.defaultEndpoints([node, try socket("127.0.0.100", 7379)]) == local)
     #expect(
-      ConnectionOptions.usual([try socket("0.0.0.0", 7379)])
+      ConnectionOptions.defaultEndpoints([try socket("0.0.0.0", 7379)])
         == [Endpoint(host: "127.0.0.1", port: 7379)])
     // The address of another local cluster.
-    #expect(ConnectionOptions.usual([try socket("127.0.0.101", 7379)]) == local)
+    #expect(ConnectionOptions.defaultEndpoints([try socket("127.0.0.101", 7379)]) == local)
   }
 }

@@ -11,8 +11,8 @@ struct ManualTests {
     let root = #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(3)
     let path = root.joined(separator: "/") + "/docs/reference/KVCTL.md"
     let text = try String(contentsOfFile: path, encoding: .utf8)
-    let told = text.matches(of: /\n\| `([a-z]+)` \|/).map { String($0.output.1) }
+    let documented = text.matches(of: /\n\| `([a-z]+)` \|/).map { String($0.output.1) }
     let commands = Kvctl.configuration.subcommands.compactMap { $0.configuration.commandName }
-    #expect(told.sorted() == commands.sorted())
+    #expect(documented.sorted() == commands.sorted())
   }
 }

@@ -9,65 +9,65 @@ import Testing
 @Suite("kvctl member")
 struct MemberTests {
   private func membership(
-    _ standings: [UInt64: Standing], joint: Bool = false, committed: Bool = true,
+    _ statuses: [UInt64: MemberStatus], joint: Bool = false, committed: Bool = true,
     leader: UInt64? = 1
-  ) -> MembershipAnswer {
-    let members = standings.sorted { $0.key < $1.key }.map { id, standing in
-      MembershipAnswer.Member(
-        id: NodeID(id), standing: standing, peerAddress: "p\(id):1", clientAddress: "c\(id):1",
-        disk: DiskIncarnation(id), lag: standing == .joining ? 1234 : 0,
-        replaces: standing == .joining ? NodeID(2) : nil)
+  ) -> MembershipResponse {
+    let members = statuses.sorted { $0.key < $1.key }.map { id, status in
+      MembershipResponse.Member(
+        id: NodeID(id), standing: status, peerAddress: "p\(id):1", clientAddress: "c\(id):1",
+        disk: DiskIncarnation(id), lag: status == .joining ? 1234 : 0,
+        replaces: status == .joining ? NodeID(2) : nil)
     }
-    return MembershipAnswer(
+    return MembershipResponse(
       members: members, isJoint: joint, isCommitted: committed,
       leader: leader.map { NodeID($0) })
   }
 
-  @Test("a new member has arrived when it is a voter and nothing is half done")
-  func arrival() {
-    let arrival = MemberArrival(node: NodeID(4), goal: .voter)
-    #expect(arrival.step(membership([1: .voter, 4: .joining])) == .underWay(lag: 1234))
-    #expect(arrival.step(membership([1: .voter, 4: .voter])) == .arrived)
-    #expect(arrival.step(membership([1: .voter, 4: .voter], joint: true)) == .underWay(lag: 0))
+  @Test("a join completes once the node votes in a committed, non-joint membership")
+  func joinCompletes() {
+    let waiter = MembershipChangeWaiter(node: NodeID(4), goal: .voter)
+    #expect(waiter.state(membership([1: .voter, 4: .joining])) == .inProgress(lag: 1234))
+    #expect(waiter.state(membership([1: .voter, 4: .voter])) == .completed)
+    #expect(waiter.state(membership([1: .voter, 4: .voter], joint: true)) == .inProgress(lag: 0))
     #expect(
-      arrival.step(membership([1: .voter, 4: .voter], committed: false)) == .underWay(lag: 0))
+      waiter.state(membership([1: .voter, 4: .voter], committed: false)) == .inProgress(lag: 0))
   }
 
   @Test("a new member has left only when a leader says so")
   func departure() {
-    let arrival = MemberArrival(node: NodeID(4), goal: .voter)
-    #expect(arrival.step(membership([1: .voter])) == .left)
-    #expect(arrival.step(membership([1: .voter], leader: nil)) == .underWay(lag: nil))
-    let removal = MemberArrival(node: NodeID(4), goal: .stranger)
-    #expect(removal.step(membership([1: .voter])) == .arrived)
-    #expect(removal.step(membership([1: .voter, 4: .voter])) == .underWay(lag: 0))
+    let waiter = MembershipChangeWaiter(node: NodeID(4), goal: .voter)
+    #expect(waiter.state(membership([1: .voter])) == .removed)
+    #expect(waiter.state(membership([1: .voter], leader: nil)) == .inProgress(lag: nil))
+    let removal = MembershipChangeWaiter(node: NodeID(4), goal: .stranger)
+    #expect(removal.state(membership([1: .voter])) == .completed)
+    #expect(removal.state(membership([1: .voter, 4: .voter])) == .inProgress(lag: 0))
   }
 
-  @Test("only the node that is meant is added, on a disk that may be")
+  @Test("a node is admitted only with the expected ID, cluster and epoch")
   func admission() {
     let cluster = ClusterID(7, epoch: 2)
-    func refusal(_ id: UInt64, _ own: ClusterID?) -> String? {
-      Admission.rejection(
-        NodeAnswer(
+    func rejection(_ id: UInt64, _ own: ClusterID?) -> String? {
+      MemberAdmission.rejection(
+        NodeInfoResponse(
           id: NodeID(id), disk: DiskIncarnation(1), cluster: own, peerAddress: "p:1",
           pid: 1),
         wanted: NodeID(4), in: cluster)
     }
-    #expect(refusal(4, nil) == nil)
-    #expect(refusal(4, cluster) == nil)
-    #expect(refusal(5, nil)?.contains("belongs to node 5") == true)
-    #expect(refusal(4, ClusterID(8, epoch: 1))?.contains("another cluster") == true)
-    #expect(refusal(4, ClusterID(7, epoch: 1))?.contains("epoch 1") == true)
-    #expect(refusal(4, cluster.with(epochID: 9))?.contains("epoch 2 (ID 9)") == true)
+    #expect(rejection(4, nil) == nil)
+    #expect(rejection(4, cluster) == nil)
+    #expect(rejection(5, nil)?.contains("belongs to node 5") == true)
+    #expect(rejection(4, ClusterID(8, epoch: 1))?.contains("another cluster") == true)
+    #expect(rejection(4, ClusterID(7, epoch: 1))?.contains("epoch 1") == true)
+    #expect(rejection(4, cluster.with(epochID: 9))?.contains("epoch 2 (ID 9)") == true)
   }
 
   @Test("a site switch promotes, then moves leadership, then demotes")
   func siteSwitch() {
     let plan = MembershipPlan.voters([NodeID(3), NodeID(4)])
-    func step(_ standings: [Standing], leader: UInt64 = 1, joint: Bool = false)
+    func step(_ statuses: [MemberStatus], leader: UInt64 = 1, joint: Bool = false)
       -> MembershipPlan.Step
     {
-      let members = Dictionary(uniqueKeysWithValues: zip(UInt64(1)..., standings))
+      let members = Dictionary(uniqueKeysWithValues: zip(UInt64(1)..., statuses))
       return plan.step(in: membership(members, joint: joint, leader: leader))
     }
     #expect(step([.voter, .voter, .learner, .learner]) == .promote(NodeID(3)))
@@ -86,7 +86,7 @@ struct MemberTests {
     #expect(MembershipPlan.voters([NodeID(1)]).step(in: five, down: down) == .demote(NodeID(3)))
   }
 
-  @Test("trimming removes the highest ID first, and ends only on a leader's word")
+  @Test("trimming removes the highest ID first, and completes only with a leader")
   func trim() {
     let plan = MembershipPlan.trim(above: NodeID(1))
     #expect(plan.step(in: membership([1: .voter, 2: .voter, 3: .joining])) == .remove(NodeID(3)))
@@ -94,7 +94,7 @@ struct MemberTests {
     #expect(plan.step(in: membership([1: .voter])) == .done)
   }
 
-  @Test("the table shows standings, whom a new member replaces, and what is under way")
+  @Test("the table shows statuses, replacements and a change in progress")
   func table() {
     let shown = MemberReport(
       membership: membership([1: .voter, 2: .voter, 4: .joining], joint: true), document: []
@@ -107,11 +107,12 @@ struct MemberTests {
   @Test("setup --learner on a voter fails at once, because it would never become one")
   func learnerOnVoter() throws {
     let failure = #expect(throws: CommandFailure.self) {
-      try MachineSetup.goal(of: NodeID(2), currently: .voter, aim: .learner)
+      try MachineSetup.goal(of: NodeID(2), currently: .voter, targetRole: .learner)
     }
     #expect(failure?.message.contains("kvctl member demote 2") == true)
-    #expect(try MachineSetup.goal(of: NodeID(2), currently: nil, aim: .learner) == .learner)
-    #expect(try MachineSetup.goal(of: NodeID(2), currently: .learner, aim: .voter) == .learner)
-    #expect(try MachineSetup.goal(of: NodeID(2), currently: .voter, aim: .voter) == .voter)
+    #expect(try MachineSetup.goal(of: NodeID(2), currently: nil, targetRole: .learner) == .learner)
+    #expect(
+      try MachineSetup.goal(of: NodeID(2), currently: .learner, targetRole: .voter) == .learner)
+    #expect(try MachineSetup.goal(of: NodeID(2), currently: .voter, targetRole: .voter) == .voter)
   }
 }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import kvctl
 
-@Suite("Times of the past, as people write them")
+@Suite("Parsing a point in time")
 struct PointInTimeTests {
   /// 2026-12-21 04:30:00 UTC
   private let now: time_t = 1_797_827_400
@@ -14,7 +14,7 @@ struct PointInTimeTests {
   }
 
   @Test(
-    "so long ago",
+    "relative times",
     arguments: [
       ("90s", 90), ("10 minutes ago", 600), ("2h", 7200), ("1 day ago", 86_400), ("now", 0),
     ])
@@ -37,7 +37,7 @@ struct PointInTimeTests {
     ])
   func refused(text: String) { #expect(seconds(text) == nil) }
 
-  @Test("a time of today that is still to come is told from nonsense")
+  @Test("a time later today has a specific error")
   func future() {
     #expect {
       try PointInTime("05:00Z", now: now)

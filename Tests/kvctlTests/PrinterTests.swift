@@ -42,7 +42,7 @@ struct PrinterTests {
 
   @Test("kvctl's own styles are kept, and the same sequences in data are not")
   func styles() throws {
-    let styled = Terminal.styled("a\u{1b}[0m\nb", .red, hasColour: true)
+    let styled = Terminal.styled("a\u{1b}[0m\nb", .red, hasColor: true)
     let text = try output(onTerminal: true) { try $0.line(styled + "\u{1b}[31m") }
     #expect(text == "\u{1b}[31m" + #"a\x1b[0m\nb"# + "\u{1b}[0m" + #"\x1b[31m"# + "\n")
   }

@@ -7,13 +7,13 @@ import Testing
 
 private func records(_ text: String, _ format: RecordFormat) throws -> [LoadRecord] {
   let file = try TemporaryFile(text)
-  var source = RecordSource(try TextInput(file.path), RecordOptions(format: format))
+  var source = RecordSource(try TextInput(file.path), RecordParsingOptions(format: format))
   var found: [LoadRecord] = []
   while let record = try source.next() { found.append(record) }
   return found
 }
 
-private final class Warnings: ProgressMonitor {
+private final class WarningRecorder: ProgressMonitor {
   let lines = Mutex<[String]>([])
   var isInterrupted: Bool { false }
 
@@ -66,8 +66,8 @@ struct RecordSourceTests {
     #expect(found.map(\.value.count) == [700_000, 700_001])
   }
 
-  @Test("a mark is found again in the same input, and only there")
-  func marks() throws {
+  @Test("a saved position is valid only for the same input")
+  func resumePositions() throws {
     let input = "a\t1\nb\t2\n\nc\t3\n"
     let all = try records(input, .tsv)
     for record in all {
@@ -90,9 +90,10 @@ struct RecordSourceTests {
       ("key\tvalue", true, 0), ("config/name\tvalue", nil, 0), ("name\tAnn", nil, 0),
     ] as [(String, Bool?, Int)])
   func header(row: String, hasHeader: Bool?, warnings: Int) throws {
-    let (file, monitor) = (try TemporaryFile(row + "\nid\tname\n"), Warnings())
+    let (file, monitor) = (try TemporaryFile(row + "\nid\tname\n"), WarningRecorder())
     var source = RecordSource(
-      try TextInput(file.path), RecordOptions(format: .tsv, hasHeader: hasHeader), monitor: monitor)
+      try TextInput(file.path), RecordParsingOptions(format: .tsv, hasHeader: hasHeader),
+      monitor: monitor)
     try source.check()
     var count = 0
     while try source.next() != nil { count += 1 }

@@ -5,10 +5,10 @@ import WriteAheadLog
 @testable import ClusterAdmin
 @testable import kvctl
 
-@Suite("The cluster that a snapshot becomes")
+@Suite("Snapshot restore planning")
 struct RestorePlanTests {
-  static let id = RestoreID(second: 0x6500_0000, chance: 7)
-  static let snapshot = Survivors.snapshot(2, 9).descriptor
+  static let id = RestoreID(second: 0x6500_0000, nonce: 7)
+  static let snapshot = RecoveryFixtures.snapshot(2, 9).descriptor
   static let text = "1=10.0.0.1:7380/10.0.0.1:7379,2=10.0.0.2:7380/10.0.0.2:7379"
 
   static func plan(
@@ -31,14 +31,14 @@ struct RestorePlanTests {
     #expect(Set(disks).count == 2 && one.disk(of: 3) == nil)
   }
 
-  @Test("pitfall 3: whatever was not the same makes disks that refuse each other")
+  @Test("pitfall 3: different restore inputs produce different disk incarnations")
   func differences() throws {
     let one = try Self.plan()
     let others = [
-      try Self.plan(Survivors.snapshot(2, 10).descriptor),
+      try Self.plan(RecoveryFixtures.snapshot(2, 10).descriptor),
       try Self.plan(Self.snapshot, Self.text.replacing("10.0.0.2:7379", with: "10.0.0.2:7378")),
       try Self.plan(Self.snapshot, Self.text + ",3=a:1/a:2"),
-      try Self.plan(Self.snapshot, Self.text, RestoreID(second: 0x6500_0000, chance: 8)),
+      try Self.plan(Self.snapshot, Self.text, RestoreID(second: 0x6500_0000, nonce: 8)),
       try Self.plan(as: .later(epoch: 9)), try Self.plan(as: .new),
     ]
     for other in others {
@@ -83,10 +83,11 @@ struct RestorePlanTests {
     }
   }
 
-  @Test("a cluster without an address is restored by the word that creates one")
+  @Test("restore accepts --vip none")
   func noAddress() throws {
     let line = ["snapshot", "restore", "backup", "--data", "again", "--members", Self.text]
-    let command = try #require(try Kvctl.parsed(line + ["--vip", "none"]) as? SnapshotRestore)
+    let command = try #require(
+      try Kvctl.parsed(line + ["--vip", "none"]) as? SnapshotRestoreCommand)
     #expect(command.vip == "none")
     #expect(throws: (any Error).self) { try Kvctl.parsed(line + ["--vip", "somewhere"]) }
   }

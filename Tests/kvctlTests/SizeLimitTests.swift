@@ -28,8 +28,8 @@ struct SizeLimitTests {
 
   private func restore(_ items: [KeyValue], _ client: KeyValueClient) async throws {
     var rest = items[...]
-    var work = Reversion(client, isDryRun: false)
-    try await work.run(.all) { rest.popFirst() }
+    var reverter = KeyRangeReverter(client, isDryRun: false)
+    try await reverter.run(.all) { rest.popFirst() }
   }
 
   @Test("a restore splits its transactions by bytes, whatever escapes the values need")
@@ -75,7 +75,7 @@ struct SizeLimitTests {
       json.endObject()
       lines += json.bytes + [0x0a]
     }
-    let file = try TemporaryFile(lines, ending: ".ndjson")
+    let file = try TemporaryFile(lines, suffix: ".ndjson")
     var source = RecordSource(try TextInput(file.path))
     try source.check()
     var found: [[Bytes]] = []
@@ -98,20 +98,20 @@ struct SizeLimitTests {
 
   @Test("a load has a bounded number of bytes in flight")
   func inFlight() {
-    var ledger = LoadLedger()
+    var tracker = LoadProgressTracker()
     let value = Bytes(repeating: 0, count: SizeLimits.valueBytes)
     let records = (0..<64).map {
-      LoadRecord(number: $0, key: [UInt8($0)], value: value, end: InputMark(records: $0 + 1))
+      LoadRecord(number: $0, key: [UInt8($0)], value: value, end: InputPosition(records: $0 + 1))
     }
-    for record in records where ledger.mayStart(record) { ledger.start(record) }
-    #expect(ledger.inFlight == 10)
-    ledger.acknowledge(records[0])
-    #expect(ledger.mayStart(records[10]))
+    for record in records where tracker.mayStart(record) { tracker.start(record) }
+    #expect(tracker.inFlight == 10)
+    tracker.acknowledge(records[0])
+    #expect(tracker.mayStart(records[10]))
   }
 
   @Test("pages of an etcd shrink for large values and grow again for small ones")
   func pages() {
-    var size = PageSize()
+    var size = AdaptivePageSize()
     for _ in 0..<10 { size.received(keys: size.keys, bytes: 100 * size.keys) }
     #expect(size.keys == 500)
     #expect(size.shrink() == true)

@@ -8,12 +8,12 @@ import Testing
 @testable import ClusterAdmin
 @testable import kvctl
 
-/// A server that says the same to everybody, and closes.
+/// A server that sends a fixed response on every connection and then closes it.
 private final class CannedServer: Sendable {
   let endpoint: Endpoint
   private let listener: CInt
 
-  struct Unmade: Error { let code: CInt }
+  struct BindError: Error { let code: CInt }
 
   init(_ reply: String) throws {
     let listener = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
@@ -27,7 +27,7 @@ private final class CannedServer: Sendable {
           && getsockname(listener, any, &size) == 0
       }
     }
-    guard isBound else { throw Unmade(code: errno) }
+    guard isBound else { throw BindError(code: errno) }
     self.listener = listener
     endpoint = Endpoint(host: "127.0.0.1", port: UInt16(bigEndian: address.sin_port))
     let bytes = Array(reply.utf8)
@@ -43,11 +43,11 @@ private final class CannedServer: Sendable {
     }
   }
 
-  /// Nobody is there any more.
-  func end() { shutdown(listener, Int32(SHUT_RDWR)) }
+  /// Stops listening, so that connections are refused.
+  func stop() { shutdown(listener, Int32(SHUT_RDWR)) }
 
   deinit {
-    end()
+    stop()
     close(listener)
   }
 }
@@ -62,33 +62,33 @@ struct SnapshotDownloadTests {
       + body
   }
 
-  /// What came of a download without any timeout.
+  /// Downloads with a retry timeout of zero and returns the received text.
   private func download(_ servers: [CannedServer]) async throws -> String {
-    let place = try TemporaryFile("")
-    let target = try SnapshotTarget(try Destination(place.path))
+    let file = try TemporaryFile("")
+    let target = try StagedSnapshotFile(try OutputDestination(file.path))
     let endpoints = servers.map(\.endpoint)
     let client = KeyValueClient(ClientConfiguration(endpoints: endpoints))
     var download = SnapshotDownload(
       client, .exactly(Self.position), from: endpoints, to: target, timeout: .zero)
     try await download.run()
-    let bytes = try InputFile(place.path + ".partial").readAll(limit: 100)
+    let bytes = try InputFile(file.path + ".partial").readAll(limit: 100)
     target.cancel()
     return String(decoding: bytes, as: UTF8.self)
   }
 
-  @Test("goes on at the next node, however long the first was silent")
+  @Test("tries the next node even after the timeout has elapsed")
   func nextSource() async throws {
-    let gone = try CannedServer("")
-    gone.end()
+    let stopped = try CannedServer("")
+    stopped.stop()
     let server = try CannedServer(Self.reply("snapshot"))
-    #expect(try await download([gone, server]) == "snapshot")
-    await #expect(throws: ClientError.self) { _ = try await download([gone, gone]) }
+    #expect(try await download([stopped, server]) == "snapshot")
+    await #expect(throws: ClientError.self) { _ = try await download([stopped, stopped]) }
   }
 
-  @Test("of a node that sends nothing ends with an error, and not never")
-  func nothing() async throws {
+  @Test("fails instead of hanging if a node sends nothing")
+  func emptySnapshot() async throws {
     let server = try CannedServer(Self.reply(""))
-    // What is said of it depends on who closes the connection first.
+    // The exact error depends on which side closes the connection first.
     await #expect(throws: (any Error).self) { _ = try await download([server]) }
   }
 }

@@ -17,10 +17,10 @@ private func node(
     stateHash: hash, revision: Revision(9), keys: 4, diskBytes: 1 << 20, reachable: reachable)
 }
 
-private func answer(
+private func response(
   _ port: UInt16, term: UInt64, leader: UInt64?, _ nodes: [NodeStatus], document: String = "{}"
-) -> ClusterView.Answer {
-  ClusterView.Answer(
+) -> ClusterView.Response {
+  ClusterView.Response(
     endpoint: Endpoint(host: "127.0.0.1", port: port),
     status: ClusterStatus(
       cluster: ClusterID(1, epoch: 1), term: Term(term), leader: leader.map { NodeID($0) },
@@ -32,33 +32,34 @@ private func answer(
 struct StatusTests {
   @Test("one answer is shown as the server wrote it")
   func verbatim() {
-    let one = answer(7381, term: 3, leader: 1, [node(1), node(2)], document: "as it came")
+    let one = response(7381, term: 3, leader: 1, [node(1), node(2)], document: "as it came")
     #expect(ClusterView([one])?.document == Array("as it came".utf8))
     #expect(ClusterView([]) == nil)
   }
 
-  @Test("the newest term that knows a leader is believed")
+  @Test("the response with a leader and the highest term wins")
   func newest() {
-    let old = answer(7381, term: 3, leader: 1, [node(1)])
-    let new = answer(7382, term: 4, leader: 2, [node(2)])
-    let lost = answer(7383, term: 9, leader: nil, [node(3)])
+    let old = response(7381, term: 3, leader: 1, [node(1)])
+    let new = response(7382, term: 4, leader: 2, [node(2)])
+    let lost = response(7383, term: 9, leader: nil, [node(3)])
     #expect(ClusterView([old, new, lost])?.status.leader == NodeID(2))
     #expect(ClusterView([lost, old])?.status.leader == NodeID(1))
   }
 
-  @Test("a node that the leader cannot reach, but we can, speaks for itself")
+  @Test("a node that the leader cannot reach is shown from its own response")
   func merging() {
-    let leader = answer(7381, term: 3, leader: 1, [node(1), node(2, reachable: false, applied: 0)])
-    let lonely = answer(
+    let leader = response(
+      7381, term: 3, leader: 1, [node(1), node(2, reachable: false, applied: 0)])
+    let isolated = response(
       7382, term: 3, leader: nil, [node(1, reachable: false), node(2, applied: 7)])
-    let view = ClusterView([leader, lonely])
+    let view = ClusterView([leader, isolated])
     #expect(view?.status.nodes[1] == node(2, applied: 7))
     #expect(view?.document == leader.document)
   }
 
-  @Test("the screen names the reserve, the leader and the lag")
+  @Test("the screen shows the failure tolerance, the leader and the lag")
   func screen() {
-    let status = answer(
+    let status = response(
       7381, term: 3, leader: 1, [node(1, role: .leader), node(2, applied: 4), node(3)]
     )
     .status
@@ -70,9 +71,10 @@ struct StatusTests {
     #expect(row?.split(separator: " ").contains("6") == true)
   }
 
-  @Test("a voter that is there and does not keep up explains why no other may fail")
+  @Test("lagging voters are given as the reason for zero failure tolerance")
   func straggler() {
-    var status = answer(7381, term: 3, leader: 1, [node(1, role: .leader), node(2), node(3)]).status
+    var status = response(7381, term: 3, leader: 1, [node(1, role: .leader), node(2), node(3)])
+      .status
     #expect(!StatusScreen(status: status).lines[0].contains("lagging"))
     status.canLose = 0
     #expect(StatusScreen(status: status).lines[0].contains("cannot lose any more"))
@@ -81,14 +83,14 @@ struct StatusTests {
 
   @Test("states that differ at one index are pointed out")
   func difference() {
-    let status = answer(7381, term: 3, leader: 1, [node(1, hash: 1), node(2, hash: 2)]).status
+    let status = response(7381, term: 3, leader: 1, [node(1, hash: 1), node(2, hash: 2)]).status
     #expect(StatusScreen(status: status).lines.contains { $0.contains("n1 and n2 differ") })
   }
 
   @Test("without a quorum the screen says so first")
   func noQuorum() {
     let nodes = [node(1), node(2, reachable: false), node(3, reachable: false)]
-    let status = answer(7381, term: 3, leader: nil, nodes).status
+    let status = response(7381, term: 3, leader: nil, nodes).status
     #expect(StatusScreen(status: status).lines[0].hasPrefix("no quorum"))
   }
 
@@ -100,7 +102,7 @@ struct StatusTests {
       (node.keys, node.diskBytes) = (9_000_000, 1000 << 20)
       return node
     }
-    let status = answer(7381, term: 3, leader: 1, nodes).status
+    let status = response(7381, term: 3, leader: 1, nodes).status
     let lines = StatusScreen(status: status).lines
     #expect(lines.allSatisfy { $0.count < 80 }, "\(lines)")
     let wide = StatusScreen(status: status, isWide: true).lines

@@ -5,10 +5,10 @@ import Testing
 @testable import KeyValueClient
 @testable import kvctl
 
-@Suite("Tables for people")
+@Suite("Table layout")
 struct TableTests {
   @Test("on a narrow terminal the last column goes on in the next line, and a long word is cut")
-  func folding() {
+  func wrapping() {
     var table = Table([("NODE", .right), ("STATE", .left)])
     table.add(["1", "healthy, 2 failing (nobody answers)"])
     table.add(["2", "dfb587da36d67cb4dfb587da36d67cb4"])
@@ -45,12 +45,12 @@ struct TableTests {
 
   @Test("member ls fits 80 columns, and --wide adds the disk ID")
   func members() {
-    let member = MembershipAnswer.Member(
+    let member = MembershipResponse.Member(
       id: NodeID(12), standing: .joining, peerAddress: "192.168.100.101:7380",
       clientAddress: "192.168.100.101:7379", disk: DiskIncarnation(.max), lag: 1_234_567,
       replaces: NodeID(11))
     var report = MemberReport(
-      membership: MembershipAnswer(
+      membership: MembershipResponse(
         members: [member], isJoint: false, isCommitted: true, leader: NodeID(1)), document: [])
     #expect(report.lines.allSatisfy { $0.count < 80 })
     report.isWide = true

@@ -7,16 +7,16 @@ import Testing
 final class TemporaryFile {
   let path: String
 
-  convenience init(_ content: String = "", ending: String = "") throws {
-    try self.init(Array(content.utf8), ending: ending)
+  convenience init(_ content: String = "", suffix: String = "") throws {
+    try self.init(Array(content.utf8), suffix: suffix)
   }
 
-  init(_ bytes: [UInt8], ending: String = "") throws {
-    guard let name = strdup("/tmp/kvctl-test-XXXXXX" + ending) else {
+  init(_ bytes: [UInt8], suffix: String = "") throws {
+    guard let name = strdup("/tmp/kvctl-test-XXXXXX" + suffix) else {
       throw CommandFailure("no memory")
     }
     defer { free(name) }
-    let descriptor = mkstemps(name, CInt(ending.utf8.count))
+    let descriptor = mkstemps(name, CInt(suffix.utf8.count))
     path = String(cString: name)
     #expect(Glibc.write(descriptor, bytes, bytes.count) == bytes.count)
     close(descriptor)

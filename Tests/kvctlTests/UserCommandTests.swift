@@ -6,31 +6,31 @@ import Testing
 @testable import CommandSupervision
 @testable import kvctl
 
-@Suite("Commands that users give behind --", .serialized, .realTime)
+@Suite("User commands after --", .serialized, .realTime)
 struct UserCommandTests {
   private func start(
-    _ words: [String], environment: [String: String?] = [:], input: String? = nil
+    _ arguments: [String], environment: [String: String?] = [:], input: String? = nil
   ) throws -> RunningCommand {
     try UserCommand(
-      words: words, environment: environment, input: input.map { Array($0.utf8)[...] },
+      arguments: arguments, environment: environment, input: input.map { Array($0.utf8)[...] },
       gracePeriod: .milliseconds(50)
     ).start()
   }
 
   private func status(of command: RunningCommand) async -> Int32? {
-    while !command.isOver { await command.poll() }
+    while !command.isFinished { await command.poll() }
     return command.state.exitStatus?.shellCode
   }
 
-  @Test("their exit status is passed on; of a signal, as shells say it")
+  @Test("their exit status is passed on, as 128 + n for a signal")
   func statuses() async throws {
     #expect(await status(of: try start(["true"])) == 0)
     #expect(await status(of: try start(["sh", "-c", "exit 7"])) == 7)
     #expect(await status(of: try start(["sh", "-c", "kill -9 $$"])) == 137)
   }
 
-  @Test("they find what they are told in their environment and their input")
-  func told() async throws {
+  @Test("they receive their environment variables and standard input")
+  func environmentAndInput() async throws {
     let long = String(repeating: "x", count: Limits.variableBytes + 1)
     let variables: [String: String?] = ["A": "b c", "LONG": long, "ZERO": "a\0b", "HOME": "new"]
     for script in [
@@ -57,7 +57,7 @@ struct UserCommandTests {
     #expect(await status(of: command) == 128 + SIGKILL)
   }
 
-  @Test("a program that is not there is said so")
+  @Test("a missing program is an error")
   func missing() {
     #expect(throws: CommandFailure.self) { try start(["no-such-program"]) }
   }
@@ -77,10 +77,11 @@ struct UserCommandTests {
     #expect(keyFile(nested) == "bob.key")
   }
 
-  @Test("what stands behind -- is the command's, options too", arguments: ["watch", "lock"])
-  func words(subcommand: String) throws {
+  @Test(
+    "all arguments after -- go to the command, including options", arguments: ["watch", "lock"])
+  func arguments(subcommand: String) throws {
     let parsed = try Kvctl.parsed([subcommand, "name", "--", "ls", "--help"])
-    let words = (parsed as? WatchCommand)?.command ?? (parsed as? LockCommand)?.command
-    #expect(words == ["ls", "--help"])
+    let arguments = (parsed as? WatchCommand)?.command ?? (parsed as? LockCommand)?.command
+    #expect(arguments == ["ls", "--help"])
   }
 }

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("The node's log")
 struct LogTests {
-  private final class Lines: TextOutputStream, Sendable {
+  private final class LineCollector: TextOutputStream, Sendable {
     let written = Mutex<[String]>([])
 
     func write(_ line: String) { written.withLock { $0.append(line) } }
@@ -16,10 +16,10 @@ struct LogTests {
 
   @Test("a message is logged ten times a minute, and the next one says how many were dropped")
   func repeats() {
-    var filter = RepeatFilter()
+    var filter = RepeatedLogFilter()
     let start = ContinuousClock.now
-    let verdicts = (0..<25).map { filter.admit("a", at: start + .seconds($0)) }
-    #expect(verdicts.compactMap(\.self) == Array(repeating: 0, count: 10))
+    let results = (0..<25).map { filter.admit("a", at: start + .seconds($0)) }
+    #expect(results.compactMap(\.self) == Array(repeating: 0, count: 10))
     #expect(filter.admit("b", at: start + .seconds(30)) == 0)
     #expect(filter.admit("a", at: start + .seconds(60)) == 15)
     #expect(filter.admit("a", at: start + .seconds(61)) == 0)
@@ -27,7 +27,7 @@ struct LogTests {
 
   @Test("different messages are never dropped, and a repeated one stays limited among them")
   func distinct() {
-    var filter = RepeatFilter()
+    var filter = RepeatedLogFilter()
     let now = ContinuousClock.now
     for _ in 0..<10 { _ = filter.admit("a", at: now) }
     let dropped = (0..<1200).filter { filter.admit("\($0)", at: now) == nil }
@@ -37,7 +37,7 @@ struct LogTests {
 
   @Test("the JSON format has one object per message, whatever the message contains")
   func json() throws {
-    let lines = Lines()
+    let lines = LineCollector()
     let log = Logger(label: "node 1") { NodeLogHandler(label: $0, format: .json, stream: lines) }
     log.debug("below the level")
     log.warning("a \"key\"\nwith a line feed", metadata: ["peer": "2"])

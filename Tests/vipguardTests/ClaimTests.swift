@@ -8,180 +8,187 @@ import Testing
 
 @Suite("A claim")
 struct ClaimTests {
-  @Test("asks the segment, waits for an answer, opens the gate, adds the address and announces")
+  @Test("probes, waits for a reply, opens the fence, adds the address and announces")
   func order() throws {
-    let bench = try Bench()
-    #expect(try bench.claim(1, for: Sample.ms(300)).isEmpty)
-    #expect(bench.machine.take() == [.probed])
-    bench.machine.wait(Limits.answer)
-    let at = bench.machine.clock
-    #expect(try bench.keeper.pass() == [.claimed(Term(1)), .announced(Term(1), at: at)])
-    #expect(bench.machine.take() == [.opened, .kept, .announced])
-    #expect(bench.machine.isServing && bench.keeper.isHolding)
+    let harness = try GuardHarness()
+    #expect(try harness.claim(1, for: GuardFixtures.ms(300)).isEmpty)
+    #expect(harness.host.takeActions() == [.probed])
+    harness.host.advanceClock(Limits.probeTimeout)
+    let at = harness.host.clock
+    #expect(try harness.policy.tick() == [.claimed(Term(1)), .announced(Term(1), at: at)])
+    #expect(harness.host.takeActions() == [.opened, .kept, .announced])
+    #expect(harness.host.isServing && harness.policy.isHolding)
   }
 
   @Test("conflict detection takes three probes and two more seconds; any answer ends it")
   func detection() throws {
-    let bench = try Bench()
-    _ = try bench.keeper.receive(.detect)
-    #expect(try bench.pass(Sample.ms(3999)).isEmpty)
-    #expect(bench.machine.take() == [.probed, .probed, .probed])
-    #expect(try bench.pass(Sample.ms(1)) == [.detected(nil)])
-    _ = try bench.keeper.receive(.detect) + bench.pass(Sample.ms(3900))
-    let user = try Sample.hardware(9)
-    let replies = try bench.keeper.notice(.claimed(Sample.place().address, by: user))
-    #expect(try replies + bench.pass(Sample.ms(9000)) == [.detected(user)])
+    let harness = try GuardHarness()
+    _ = try harness.policy.receive(.detect)
+    #expect(try harness.advance(GuardFixtures.ms(3999)).isEmpty)
+    #expect(harness.host.takeActions() == [.probed, .probed, .probed])
+    #expect(try harness.advance(GuardFixtures.ms(1)) == [.detected(nil)])
+    _ = try harness.policy.receive(.detect) + harness.advance(GuardFixtures.ms(3900))
+    let user = try GuardFixtures.hardware(9)
+    let replies = try harness.policy.handle(
+      .claimed(GuardFixtures.interfaceAddress().address, by: user))
+    #expect(try replies + harness.advance(GuardFixtures.ms(9000)) == [.detected(user)])
   }
 
-  @Test("costs no waiting when the segment was asked before and is silent")
-  func askedBefore() throws {
-    let bench = try Bench()
-    #expect(try bench.keeper.receive(.probe).isEmpty)
-    bench.machine.wait(Limits.answer)
-    _ = bench.machine.take()
-    #expect(try bench.claim(1, for: Sample.ms(300)).first == .claimed(Term(1)))
-    #expect(bench.machine.take() == [.opened, .kept, .announced])
+  @Test("is granted immediately after a recent unanswered probe")
+  func probedInAdvance() throws {
+    let harness = try GuardHarness()
+    #expect(try harness.policy.receive(.probe).isEmpty)
+    harness.host.advanceClock(Limits.probeTimeout)
+    _ = harness.host.takeActions()
+    #expect(try harness.claim(1, for: GuardFixtures.ms(300)).first == .claimed(Term(1)))
+    #expect(harness.host.takeActions() == [.opened, .kept, .announced])
   }
 
-  @Test("asks again when the silence is old")
-  func oldSilence() throws {
-    let bench = try Bench()
-    _ = try bench.keeper.receive(.probe)
-    bench.machine.wait(Limits.silence)
-    #expect(try bench.claim(1, for: Sample.ms(300)).isEmpty)
-    #expect(bench.machine.take() == [.probed, .probed])
+  @Test("probes again if the last probe is stale")
+  func staleProbe() throws {
+    let harness = try GuardHarness()
+    _ = try harness.policy.receive(.probe)
+    harness.host.advanceClock(Limits.probeValidity)
+    #expect(try harness.claim(1, for: GuardFixtures.ms(300)).isEmpty)
+    #expect(harness.host.takeActions() == [.probed, .probed])
   }
 
-  @Test("a silence counts once: the next claim asks anew")
-  func silenceCountsOnce() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    _ = try bench.keeper.receive(.release(Term(1)))
-    _ = bench.machine.take()
-    #expect(try bench.claim(2, for: Sample.ms(300)).isEmpty)
-    #expect(bench.machine.take() == [.probed])
+  @Test("does not reuse the probe of an earlier claim")
+  func probeIsUsedOnce() throws {
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    _ = try harness.policy.receive(.release(Term(1)))
+    _ = harness.host.takeActions()
+    #expect(try harness.claim(2, for: GuardFixtures.ms(300)).isEmpty)
+    #expect(harness.host.takeActions() == [.probed])
   }
 
-  @Test("an answer before the claim, from the holder or anybody, makes it ask again")
+  @Test("probes again if any host answered the earlier probe")
   func answeredBefore() throws {
-    let bench = try Bench()
-    _ = try bench.keeper.receive(.probe)
-    let stranger = MachineEvent.claimed(try Sample.place().address, by: try Sample.hardware(9))
-    #expect(try bench.keeper.notice(stranger).isEmpty)
-    bench.machine.wait(Limits.answer)
-    #expect(try bench.claim(1, for: Sample.ms(300)).isEmpty)
-    #expect(bench.machine.take() == [.probed, .probed])
-    #expect(try bench.pass(Limits.answer).first == .claimed(Term(1)))
+    let harness = try GuardHarness()
+    _ = try harness.policy.receive(.probe)
+    let otherHost = HostNetworkEvent.claimed(
+      try GuardFixtures.interfaceAddress().address, by: try GuardFixtures.hardware(9))
+    #expect(try harness.policy.handle(otherHost).isEmpty)
+    harness.host.advanceClock(Limits.probeTimeout)
+    #expect(try harness.claim(1, for: GuardFixtures.ms(300)).isEmpty)
+    #expect(harness.host.takeActions() == [.probed, .probed])
+    #expect(try harness.advance(Limits.probeTimeout).first == .claimed(Term(1)))
   }
 
-  @Test("is refused when a stranger answers, and touches nothing")
-  func stranger() throws {
-    let bench = try Bench()
-    _ = try bench.claim(1, for: Sample.ms(300))
-    let (address, hardware) = (try Sample.place().address, try Sample.hardware(9))
+  @Test("is rejected without side effects if another host responds")
+  func conflict() throws {
+    let harness = try GuardHarness()
+    _ = try harness.claim(1, for: GuardFixtures.ms(300))
+    let (address, hardware) = (
+      try GuardFixtures.interfaceAddress().address, try GuardFixtures.hardware(9)
+    )
     #expect(
-      try bench.keeper.notice(.claimed(address, by: hardware))
+      try harness.policy.handle(.claimed(address, by: hardware))
         == [.conflict(address, hardware), .refused(Term(1), .conflict(hardware))])
-    #expect(try bench.pass(Sample.ms(1000)).isEmpty)
-    #expect(bench.machine.take() == [.probed])
-    #expect(!bench.machine.isServing)
+    #expect(try harness.advance(GuardFixtures.ms(1000)).isEmpty)
+    #expect(harness.host.takeActions() == [.probed])
+    #expect(!harness.host.isServing)
   }
 
   @Test("of a lower term is refused, also from the next kvnode; the same term may try again")
   func lowerTerm() throws {
-    let bench = try Bench()
-    try bench.hold(5, for: Sample.ms(300))
-    _ = try bench.keeper.receive(.release(Term(5)))
+    let harness = try GuardHarness()
+    try harness.acquire(5, for: GuardFixtures.ms(300))
+    _ = try harness.policy.receive(.release(Term(5)))
     let refused = [GuardReply.refused(Term(4), .staleTerm(known: Term(5)))]
-    #expect(try bench.claim(4, for: Sample.ms(300)) == refused)
-    try bench.keeper.clientGone(isDead: true)
-    _ = try bench.keeper.receive(.hello(Sample.hello()))
-    #expect(try bench.claim(4, for: Sample.ms(300)) == refused)
-    #expect(!bench.machine.isServing)
-    try bench.hold(5, for: Sample.ms(300))
+    #expect(try harness.claim(4, for: GuardFixtures.ms(300)) == refused)
+    try harness.policy.handleDisconnect(isDead: true)
+    _ = try harness.policy.receive(.hello(GuardFixtures.hello()))
+    #expect(try harness.claim(4, for: GuardFixtures.ms(300)) == refused)
+    #expect(!harness.host.isServing)
+    try harness.acquire(5, for: GuardFixtures.ms(300))
   }
 
-  @Test("terms begin anew in another cluster")
+  @Test("may have a lower term in another cluster")
   func otherCluster() throws {
-    let bench = try Bench()
-    try bench.hold(5, for: Sample.ms(300))
-    try bench.keeper.clientGone(isDead: true)
-    _ = try bench.keeper.receive(.hello(Sample.hello(cluster: 2)))
-    try bench.hold(1, for: Sample.ms(300))
+    let harness = try GuardHarness()
+    try harness.acquire(5, for: GuardFixtures.ms(300))
+    try harness.policy.handleDisconnect(isDead: true)
+    _ = try harness.policy.receive(.hello(GuardFixtures.hello(cluster: 2)))
+    try harness.acquire(1, for: GuardFixtures.ms(300))
   }
 
   @Test("with a deadline in the past is refused before anything is opened")
   func late() throws {
-    let bench = try Bench()
-    let replies = try bench.keeper.receive(.claim(Term(1), until: bench.machine.clock))
+    let harness = try GuardHarness()
+    let replies = try harness.policy.receive(.claim(Term(1), until: harness.host.clock))
     #expect(replies == [.refused(Term(1), .late)])
-    #expect(bench.machine.take().isEmpty)
+    #expect(harness.host.takeActions().isEmpty)
   }
 
   @Test("whose deadline comes while it waits is refused")
   func lateWhileWaiting() throws {
-    let bench = try Bench()
-    let replies = try bench.claim(1, for: Sample.ms(2)) + bench.pass(Sample.ms(50))
+    let harness = try GuardHarness()
+    let replies =
+      try harness.claim(1, for: GuardFixtures.ms(2)) + harness.advance(GuardFixtures.ms(50))
     #expect(replies == [.refused(Term(1), .late)])
-    #expect(bench.machine.take() == [.probed])
+    #expect(harness.host.takeActions() == [.probed])
   }
 
-  @Test("that takes the kernel past its deadline is taken back")
+  @Test("is rolled back if the kernel call outlasts its deadline")
   func slowKernel() throws {
-    let bench = try Bench()
-    bench.machine.openingTakes = Sample.ms(400)
-    let replies = try bench.claim(1, for: Sample.ms(300)) + bench.pass(Limits.answer)
+    let harness = try GuardHarness()
+    harness.host.openLatency = GuardFixtures.ms(400)
+    let replies =
+      try harness.claim(1, for: GuardFixtures.ms(300)) + harness.advance(Limits.probeTimeout)
     #expect(replies == [.refused(Term(1), .late)])
-    #expect(bench.machine.take() == [.probed, .opened, .shut, .removed])
-    #expect(!bench.keeper.isHolding)
+    #expect(harness.host.takeActions() == [.probed, .opened, .closed, .removed])
+    #expect(!harness.policy.isHolding)
   }
 
-  @Test("the kernel refuses is taken back, and told in its words", arguments: [true, false])
-  func refusedByKernel(_ atGate: Bool) throws {
-    let bench = try Bench()
-    bench.machine.failing = [atGate ? .opened : .kept]
-    let replies = try bench.claim(1, for: Sample.ms(300)) + bench.pass(Limits.answer)
-    let words = atGate ? "no opened" : "no kept"
-    #expect(replies == [.refused(Term(1), .unavailable(words))])
-    #expect(bench.machine.take().suffix(2) == [.shut, .removed])
-    #expect(!bench.machine.isServing)
+  @Test("is rolled back on a kernel error, which is reported", arguments: [true, false])
+  func refusedByKernel(_ atFence: Bool) throws {
+    let harness = try GuardHarness()
+    harness.host.failing = [atFence ? .opened : .kept]
+    let replies =
+      try harness.claim(1, for: GuardFixtures.ms(300)) + harness.advance(Limits.probeTimeout)
+    let message = atFence ? "no opened" : "no kept"
+    #expect(replies == [.refused(Term(1), .unavailable(message))])
+    #expect(harness.host.takeActions().suffix(2) == [.closed, .removed])
+    #expect(!harness.host.isServing)
   }
 
   @Test("without a carrier is refused")
   func noCarrier() throws {
-    let bench = try Bench()
-    bench.machine.carrier = false
+    let harness = try GuardHarness()
+    harness.host.carrier = false
     #expect(
-      try bench.claim(1, for: Sample.ms(300))
+      try harness.claim(1, for: GuardFixtures.ms(300))
         == [.refused(Term(1), .unavailable("eth0 has no carrier"))])
   }
 
   @Test("takes all addresses or none")
-  func several() throws {
-    let hello = try Sample.hello([Sample.address, "fd00::100"])
-    let bench = try Bench(hello: hello)
-    _ = try bench.claim(1, for: Sample.ms(300)) + bench.pass(Limits.answer)
-    let deeds = bench.machine.take()
-    #expect(deeds == [.probed, .probed, .opened, .opened, .kept, .kept, .announced, .announced])
-    _ = try bench.keeper.receive(.release(Term(1)))
-    #expect(bench.machine.take() == [.reset, .reset, .shut, .shut, .removed, .removed])
+  func multipleAddresses() throws {
+    let hello = try GuardFixtures.hello([GuardFixtures.address, "fd00::100"])
+    let harness = try GuardHarness(hello: hello)
+    _ = try harness.claim(1, for: GuardFixtures.ms(300)) + harness.advance(Limits.probeTimeout)
+    let actions = harness.host.takeActions()
+    #expect(actions == [.probed, .probed, .opened, .opened, .kept, .kept, .announced, .announced])
+    _ = try harness.policy.receive(.release(Term(1)))
+    #expect(harness.host.takeActions() == [.reset, .reset, .closed, .closed, .removed, .removed])
   }
 
   @Test("renewed while it waits, lasts until the renewal's end")
   func renewedWhileWaiting() throws {
-    let bench = try Bench()
-    _ = try bench.claim(1, for: Sample.ms(100))
-    #expect(try bench.renew(1, for: Sample.ms(300)).isEmpty)
-    _ = try bench.pass(Limits.answer)
-    #expect(bench.keeper.holding?.until == bench.machine.clock + Sample.ms(295))
+    let harness = try GuardHarness()
+    _ = try harness.claim(1, for: GuardFixtures.ms(100))
+    #expect(try harness.renew(1, for: GuardFixtures.ms(300)).isEmpty)
+    _ = try harness.advance(Limits.probeTimeout)
+    #expect(harness.policy.holding?.until == harness.host.clock + GuardFixtures.ms(295))
   }
 
-  @Test("a second claim lets go of the first")
-  func second() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    #expect(try bench.claim(2, for: Sample.ms(300)).isEmpty)
-    #expect(bench.machine.take() == [.reset, .shut, .removed, .probed])
-    #expect(!bench.machine.isServing)
+  @Test("releases the previous claim")
+  func secondClaim() throws {
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    #expect(try harness.claim(2, for: GuardFixtures.ms(300)).isEmpty)
+    #expect(harness.host.takeActions() == [.reset, .closed, .removed, .probed])
+    #expect(!harness.host.isServing)
   }
 }

@@ -6,23 +6,23 @@ import Testing
 
 @Suite("The command line of vipguard")
 struct FlagsTests {
-  private func task(_ words: String...) throws -> Flags.Task {
-    try Flags(["vipguard"] + words).task
+  private func mode(_ arguments: String...) throws -> Flags.Mode {
+    try Flags(["vipguard"] + arguments).mode
   }
 
   @Test("names a socket and, if it is not root, a user")
   func serve() throws {
-    #expect(try task("--socket", "/run/g") == .serve(socket: "/run/g", user: 0, networks: []))
+    #expect(try mode("--socket", "/run/g") == .serve(socket: "/run/g", user: 0, networks: []))
     #expect(
-      try task("--uid", "65534", "--socket", "/run/g")
+      try mode("--uid", "65534", "--socket", "/run/g")
         == .serve(socket: "/run/g", user: 65534, networks: []))
     #expect(
-      try task("--socket", "/run/g", "--uid", "root")
+      try mode("--socket", "/run/g", "--uid", "root")
         == .serve(socket: "/run/g", user: 0, networks: []))
-    #expect(try task("--clean") == .clean([]))
+    #expect(try mode("--clean") == .clean([]))
     let address = try #require(IPAddress("fd00::1"))
-    #expect(try task("--clean", "fd00::1") == .clean([address]))
-    #expect(try task("--socket", "/run/g", "--help") == .help)
+    #expect(try mode("--clean", "fd00::1") == .clean([address]))
+    #expect(try mode("--socket", "/run/g", "--help") == .help)
   }
 
   @Test(
@@ -34,7 +34,7 @@ struct FlagsTests {
       ["--clean", "--socket", "/g"], ["--clean", "10.0.0.256"], ["10.0.0.1"], ["stray"],
       ["--sockets", "/g"],
     ])
-  func unusable(_ words: [String]) {
-    #expect(throws: SystemFault.self) { try Flags(["vipguard"] + words) }
+  func invalidArguments(_ arguments: [String]) {
+    #expect(throws: SystemError.self) { try Flags(["vipguard"] + arguments) }
   }
 }

@@ -8,192 +8,196 @@ import Testing
 
 @Suite("A lease")
 struct LeaseTests {
-  @Test("lasts until its deadline and no longer: gate first, then address, and kvnode is told")
+  @Test("expiry closes the fence, removes the address and notifies kvnode")
   func expiry() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    #expect(try bench.pass(Sample.ms(294)).allSatisfy { $0 != .lost(Term(1), .expired) })
-    #expect(bench.machine.isServing)
-    _ = bench.machine.take()
-    bench.machine.wait(Sample.ms(1))
-    #expect(!bench.machine.isServing, "the kernel alone must have ended it")
-    #expect(try bench.keeper.pass() == [.lost(Term(1), .expired)])
-    #expect(bench.machine.take() == [.shut, .removed])
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    #expect(
+      try harness.advance(GuardFixtures.ms(294)).allSatisfy { $0 != .lost(Term(1), .expired) })
+    #expect(harness.host.isServing)
+    _ = harness.host.takeActions()
+    harness.host.advanceClock(GuardFixtures.ms(1))
+    #expect(!harness.host.isServing, "the kernel alone must have ended it")
+    #expect(try harness.policy.tick() == [.lost(Term(1), .expired)])
+    #expect(harness.host.takeActions() == [.closed, .removed])
   }
 
   @Test("goes on as long as it is renewed: a hundred renewals of the same length")
   func renewals() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
     for _ in 0..<100 {
-      let replies = try bench.pass(Sample.ms(50)) + bench.renew(1, for: Sample.ms(300))
+      let replies =
+        try harness.advance(GuardFixtures.ms(50)) + harness.renew(1, for: GuardFixtures.ms(300))
       #expect(!replies.contains(.lost(Term(1), .expired)))
-      #expect(bench.machine.isServing)
+      #expect(harness.host.isServing)
     }
   }
 
   @Test("the kernel's lifetime is renewed at every third of it, not at every renewal")
   func lifetime() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
     for _ in 0..<120 {
-      _ = try bench.pass(Sample.ms(50)) + bench.renew(1, for: Sample.ms(300))
-      #expect(bench.machine.isServing)
+      _ = try harness.advance(GuardFixtures.ms(50)) + harness.renew(1, for: GuardFixtures.ms(300))
+      #expect(harness.host.isServing)
     }
-    // 6 s, at every 2 s / 3: rounds come every 50 ms, so at every 700 ms.
-    #expect(bench.machine.take().filter { $0 == .kept }.count == 8)
+    // A refresh is due every third of the 2 s lifetime. With 50 ms rounds that is every 700 ms, or
+    // 8 times in 6 s.
+    #expect(harness.host.takeActions().filter { $0 == .kept }.count == 8)
   }
 
   @Test("a renewal of another term, or of no later end, changes nothing")
-  func strangeRenewals() throws {
-    let bench = try Bench()
-    try bench.hold(2, for: Sample.ms(300))
-    let until = bench.keeper.holding?.until
-    #expect(try bench.renew(1, for: Sample.ms(900)).isEmpty)
-    #expect(try bench.renew(3, for: Sample.ms(900)).isEmpty)
-    #expect(try bench.renew(2, for: Sample.ms(100)).isEmpty)
-    #expect(bench.keeper.holding?.until == until)
-    #expect(bench.machine.take().isEmpty)
+  func ignoredRenewals() throws {
+    let harness = try GuardHarness()
+    try harness.acquire(2, for: GuardFixtures.ms(300))
+    let until = harness.policy.holding?.until
+    #expect(try harness.renew(1, for: GuardFixtures.ms(900)).isEmpty)
+    #expect(try harness.renew(3, for: GuardFixtures.ms(900)).isEmpty)
+    #expect(try harness.renew(2, for: GuardFixtures.ms(100)).isEmpty)
+    #expect(harness.policy.holding?.until == until)
+    #expect(harness.host.takeActions().isEmpty)
   }
 
   @Test("a renewal when nothing is held opens nothing")
-  func renewalOfNothing() throws {
-    let bench = try Bench()
-    #expect(try bench.renew(1, for: Sample.ms(300)).isEmpty)
-    #expect(bench.machine.take().isEmpty && !bench.machine.isServing)
+  func renewalWithoutLease() throws {
+    let harness = try GuardHarness()
+    #expect(try harness.renew(1, for: GuardFixtures.ms(300)).isEmpty)
+    #expect(harness.host.takeActions().isEmpty && !harness.host.isServing)
   }
 
-  @Test("pitfall 64: a renewal that lay in the queue past its end renews nothing")
+  @Test("pitfall 64: a renewal that expired in the queue has no effect")
   func staleRenewal() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    let end = bench.machine.clock + Sample.ms(400)
-    // Frozen for a second, with the renewal in the socket.
-    bench.machine.wait(.seconds(1))
-    #expect(try bench.keeper.receive(.renew(Term(1), until: end)).isEmpty)
-    #expect(!bench.machine.isServing)
-    #expect(try bench.keeper.pass() == [.lost(Term(1), .expired)])
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    let end = harness.host.clock + GuardFixtures.ms(400)
+    // The guard is frozen for a second while the renewal waits in the socket.
+    harness.host.advanceClock(.seconds(1))
+    #expect(try harness.policy.receive(.renew(Term(1), until: end)).isEmpty)
+    #expect(!harness.host.isServing)
+    #expect(try harness.policy.tick() == [.lost(Term(1), .expired)])
   }
 
-  @Test("a guard that is frozen between the clock and the kernel shuts what it opened")
+  @Test("a guard that freezes while opening the fence closes it again")
   func frozenWhileOpening() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    bench.machine.openingTakes = Sample.ms(500)
-    #expect(try bench.renew(1, for: Sample.ms(300)) == [.lost(Term(1), .expired)])
-    #expect(bench.machine.take() == [.opened, .shut, .removed])
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    harness.host.openLatency = GuardFixtures.ms(500)
+    #expect(try harness.renew(1, for: GuardFixtures.ms(300)) == [.lost(Term(1), .expired)])
+    #expect(harness.host.takeActions() == [.opened, .closed, .removed])
   }
 
-  @Test("without a gate the clock is read again all the same")
-  func frozenWithoutGate() throws {
-    let bench = try Bench(tier: .lifetimeOnly("old kernel"))
-    try bench.hold(1, for: Sample.ms(300))
-    bench.machine.openingTakes = Sample.ms(500)
-    #expect(try bench.renew(1, for: Sample.ms(300)) == [.lost(Term(1), .expired)])
-    #expect(!bench.machine.isServing)
+  @Test("the deadline is rechecked even without a fence")
+  func frozenWithoutFence() throws {
+    let harness = try GuardHarness(tier: .lifetimeOnly("old kernel"))
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    harness.host.openLatency = GuardFixtures.ms(500)
+    #expect(try harness.renew(1, for: GuardFixtures.ms(300)) == [.lost(Term(1), .expired)])
+    #expect(!harness.host.isServing)
   }
 
-  @Test("a gate that somebody removed ends it, and asks for a new hello")
-  func gateRemoved() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    bench.machine.failing = [.opened, .shut]
+  @Test("losing the fence ends the lease and requires a new handshake")
+  func fenceRemoved() throws {
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    harness.host.failing = [.opened, .closed]
     #expect(
-      try bench.renew(1, for: Sample.ms(400))
+      try harness.renew(1, for: GuardFixtures.ms(400))
         == [.lost(Term(1), .deleted), .unusable("no opened")])
-    #expect(bench.machine.keptUntil == nil)
+    #expect(harness.host.configuredUntil == nil)
   }
 
-  @Test("what can be neither shut nor removed ends the process without a word of release")
-  func cannotLetGo() throws {
+  @Test("a release that fails completely is fatal and is not acknowledged")
+  func releaseFailure() throws {
     for (tier, failing) in [
-      (GuardTier.gate, [FakeMachine.Deed.shut, .removed]), (.lifetimeOnly(""), [.removed]),
+      (GuardFencingTier.fence, [FakeHostNetwork.Action.closed, .removed]),
+      (.lifetimeOnly(""), [.removed]),
     ] {
-      let bench = try Bench(tier: tier)
-      try bench.hold(1, for: Sample.ms(300))
-      bench.machine.failing = Set(failing)
-      #expect(throws: Keeper<FakeMachine>.CannotLetGo.self) {
-        try bench.keeper.receive(.release(Term(1)))
+      let harness = try GuardHarness(tier: tier)
+      try harness.acquire(1, for: GuardFixtures.ms(300))
+      harness.host.failing = Set(failing)
+      #expect(throws: GuardPolicy<FakeHostNetwork>.ReleaseError.self) {
+        try harness.policy.receive(.release(Term(1)))
       }
     }
   }
 
-  @Test("a shut gate is enough to be released when the address stays for its lifetime")
-  func shutIsEnough() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    bench.machine.failing = [.removed]
-    #expect(try bench.keeper.receive(.release(Term(1))) == [.released(Term(1))])
-    #expect(!bench.machine.isServing)
+  @Test("closing the fence suffices for a release if address removal fails")
+  func closedFenceSuffices() throws {
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    harness.host.failing = [.removed]
+    #expect(try harness.policy.receive(.release(Term(1))) == [.released(Term(1))])
+    #expect(!harness.host.isServing)
   }
 
-  @Test("release: connections, gate, address, in this order; the answer comes always")
+  @Test("release resets connections, closes the fence, removes the address and replies")
   func release() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    #expect(try bench.keeper.receive(.release(Term(1))) == [.released(Term(1))])
-    #expect(bench.machine.take() == [.reset, .shut, .removed])
-    #expect(try bench.keeper.receive(.release(Term(1))) == [.released(Term(1))])
-    #expect(bench.machine.take().isEmpty)
-    #expect(try bench.pass(.seconds(60)).isEmpty)
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    #expect(try harness.policy.receive(.release(Term(1))) == [.released(Term(1))])
+    #expect(harness.host.takeActions() == [.reset, .closed, .removed])
+    #expect(try harness.policy.receive(.release(Term(1))) == [.released(Term(1))])
+    #expect(harness.host.takeActions().isEmpty)
+    #expect(try harness.advance(.seconds(60)).isEmpty)
   }
 
-  @Test("a release ends a claim that waits for its answer")
-  func releaseWhileAsking() throws {
-    let bench = try Bench()
-    _ = try bench.claim(1, for: Sample.ms(300))
-    #expect(try bench.keeper.receive(.release(Term(1))) == [.released(Term(1))])
-    #expect(try bench.pass(Sample.ms(1000)).isEmpty)
-    #expect(!bench.machine.isServing && !bench.machine.take().contains(.opened))
+  @Test("a release cancels a pending claim")
+  func releaseWhileProbing() throws {
+    let harness = try GuardHarness()
+    _ = try harness.claim(1, for: GuardFixtures.ms(300))
+    #expect(try harness.policy.receive(.release(Term(1))) == [.released(Term(1))])
+    #expect(try harness.advance(GuardFixtures.ms(1000)).isEmpty)
+    #expect(!harness.host.isServing && !harness.host.takeActions().contains(.opened))
   }
 
-  @Test("pitfall 61: a kvnode that is gone holds nothing, and leaves no gate")
-  func clientGone() throws {
-    let bench = try Bench()
-    try bench.hold(1, for: Sample.ms(300))
-    try bench.keeper.clientGone(isDead: true)
-    #expect(bench.machine.take() == [.reset, .shut, .removed, .dismantled])
-    #expect(!bench.machine.isServing)
-    #expect(bench.keeper.nextDeadline == .distantFuture)
-    _ = try bench.keeper.receive(.hello(Sample.hello()))
-    try bench.hold(2, for: Sample.ms(300))
+  @Test("pitfall 61: a kvnode disconnect removes the address and the fence")
+  func clientDisconnect() throws {
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: GuardFixtures.ms(300))
+    try harness.policy.handleDisconnect(isDead: true)
+    #expect(harness.host.takeActions() == [.reset, .closed, .removed, .tornDown])
+    #expect(!harness.host.isServing)
+    #expect(harness.policy.nextDeadline == .distantFuture)
+    _ = try harness.policy.receive(.hello(GuardFixtures.hello()))
+    try harness.acquire(2, for: GuardFixtures.ms(300))
   }
 
   @Test("random requests, events, failures and freezes: nothing is open past a lease")
   func randomWalks() throws {
     for seed in 0..<300 {
-      var dice = Dice(seed: UInt64(seed))
-      let tier: GuardTier = dice.chance(1, in: 4) ? .lifetimeOnly("old") : .gate
-      let bench = try Bench(tier: tier)
+      var random = SeededRandom(seed: UInt64(seed))
+      let tier: GuardFencingTier = random.chance(1, in: 4) ? .lifetimeOnly("old") : .fence
+      let harness = try GuardHarness(tier: tier)
       var latest = Instant(nanoseconds: 0)
       var newest: UInt64 = 0
       for _ in 0..<200 {
-        let term = dice.below(4) + newest / 2
-        let span = Sample.ms(dice.below(600))
-        bench.machine.openingTakes = dice.chance(1, in: 20) ? Sample.ms(500) : .zero
-        switch dice.below(8) {
+        let term = random.below(4) + newest / 2
+        let span = GuardFixtures.ms(random.below(600))
+        harness.host.openLatency = random.chance(1, in: 20) ? GuardFixtures.ms(500) : .zero
+        switch random.below(8) {
         case 0:
-          latest = max(latest, bench.machine.clock + span)
-          if try bench.claim(term, for: span).contains(where: { $0.isStale }) == false {
+          latest = max(latest, harness.host.clock + span)
+          if try harness.claim(term, for: span).contains(where: { $0.isStale }) == false {
             newest = max(newest, term)
           }
         case 1, 2:
-          latest = max(latest, bench.machine.clock + span)
-          _ = try bench.renew(term, for: span)
-        case 3: _ = try bench.keeper.receive(.release(Term(term)))
+          latest = max(latest, harness.host.clock + span)
+          _ = try harness.renew(term, for: span)
+        case 3: _ = try harness.policy.receive(.release(Term(term)))
         case 4:
-          try bench.keeper.clientGone(isDead: true)
-          _ = try bench.keeper.receive(.hello(Sample.hello()))
+          try harness.policy.handleDisconnect(isDead: true)
+          _ = try harness.policy.receive(.hello(GuardFixtures.hello()))
         case 5:
-          bench.machine.lose()
-          _ = try bench.keeper.notice(.addressRemoved(Sample.place().address))
-        case 6: bench.machine.wait(Sample.ms(dice.below(1000)))
-        default: _ = try bench.pass(Sample.ms(dice.below(300)))
+          harness.host.removeExternally()
+          _ = try harness.policy.handle(.addressRemoved(GuardFixtures.interfaceAddress().address))
+        case 6: harness.host.advanceClock(GuardFixtures.ms(random.below(1000)))
+        default: _ = try harness.advance(GuardFixtures.ms(random.below(300)))
         }
-        if let open = bench.machine.openUntil { #expect(open <= latest) }
-        if bench.machine.isServing, tier == .gate { #expect(bench.machine.clock < latest) }
-        if let held = bench.keeper.holding { #expect(held.term.number >= newest) }
-        if !bench.keeper.isHolding { #expect(!bench.machine.isServing) }
+        if let open = harness.host.openUntil { #expect(open <= latest) }
+        if harness.host.isServing, tier == .fence { #expect(harness.host.clock < latest) }
+        if let held = harness.policy.holding { #expect(held.term.number >= newest) }
+        if !harness.policy.isHolding { #expect(!harness.host.isServing) }
       }
     }
   }

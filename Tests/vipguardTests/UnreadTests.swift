@@ -4,28 +4,28 @@ import TestTraits
 import Testing
 
 @Suite(
-  "The program itself", .serialized, .realTime, .timeLimit(.minutes(1)),
-  .enabled(if: UnreadGuard.program != nil, "needs root, and vipguard beside the tests"))
+  "The vipguard process", .serialized, .realTime, .timeLimit(.minutes(1)),
+  .enabled(if: BlockedStderrGuard.program != nil, "needs root, and vipguard beside the tests"))
 struct UnreadTests {
-  @Test("its loop goes on while nobody reads what it says")
+  @Test("keeps serving while its standard error is blocked")
   func fullPipe() throws {
-    let guarding = try UnreadGuard()
+    let guardProcess = try BlockedStderrGuard()
     for _ in 1...3 {
-      // It says why it refuses this before it answers.
-      guard case .unusable = try guarding.ask([0xFF]) else {
+      // The guard logs the invalid packet before it replies.
+      guard case .unusable = try guardProcess.request([0xFF]) else {
         Issue.record("nonsense is served")
         return
       }
     }
   }
 
-  @Test("signals that make other programs reload end no guard")
+  @Test("survives SIGHUP, SIGUSR1 and SIGUSR2")
   func reloadSignals() throws {
-    let guarding = try UnreadGuard()
-    _ = try guarding.ask([0xFF])
+    let guardProcess = try BlockedStderrGuard()
+    _ = try guardProcess.request([0xFF])
     for number in [SIGHUP, SIGUSR1, SIGUSR2] {
-      guarding.signal(number)
-      guard case .unusable = try guarding.ask([0xFF]) else {
+      guardProcess.signal(number)
+      guard case .unusable = try guardProcess.request([0xFF]) else {
         Issue.record("nonsense is served")
         return
       }

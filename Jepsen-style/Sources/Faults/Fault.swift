@@ -1,16 +1,16 @@
 public import Determinism
 public import RaftTypes
 
-/// How a node dies.
-public enum Death: Hashable, Sendable {
-  /// The process alone (SIGKILL): the kernel keeps what was written, synced or not.
+/// The way a node crashes.
+public enum CrashKind: Hashable, Sendable {
+  /// Only the process dies (SIGKILL). The kernel keeps all writes, synced or not.
   case process
-  /// The machine loses power: of what was not synced any sector may be there, missing or torn.
+  /// The machine loses power. Each unsynced sector may be intact, missing or torn.
   case power
 }
 
-/// One direction between two nodes.
-public struct Path: Hashable, Sendable {
+/// One direction of the network link between two nodes.
+public struct NetworkPath: Hashable, Sendable {
   public let from: NodeID
   public let to: NodeID
 
@@ -20,65 +20,64 @@ public struct Path: Hashable, Sendable {
   }
 }
 
-/// What a sector of a disk holds instead of what was written to it.
-public enum Decay: Hashable, Sendable {
+/// The way a disk sector is corrupted.
+public enum SectorCorruption: Hashable, Sendable {
   /// Some bits have flipped.
   case rot
-  /// What was meant for another sector.
+  /// The sector holds data that was meant for another sector.
   case misdirected
-  /// What stood there before: the write never reached it.
+  /// The sector holds its previous contents, because the write was lost.
   case stale
-  /// It can no longer be read.
+  /// Reading the sector fails.
   case unreadable
 }
 
-/// What an operator does with the membership; who it is about is for the world to choose, which
-/// knows who belongs to the cluster.
-public enum Churn: CaseIterable, Hashable, Sendable {
+/// A kind of membership change. The simulator chooses the affected node from the current
+/// membership.
+public enum MembershipChangeKind: CaseIterable, Hashable, Sendable {
   case addVoter, addLearner, promote, demote, remove, replace, move
 }
 
-/// One thing that goes wrong, or something unusual that an operator does.
+/// An injected failure or disruptive operator action.
 public enum Fault: Hashable, Sendable {
-  /// Dies in the middle of whatever it does, and starts again after that time.
-  case crash(NodeID, Death, downFor: TimeSpan)
-  /// Frozen like by SIGSTOP: its sockets live on, it does nothing.
+  /// The node crashes and restarts after `downFor`.
+  case crash(NodeID, CrashKind, downFor: TimeSpan)
+  /// The process is suspended as if by SIGSTOP. Its sockets stay open.
   case pause(NodeID, TimeSpan)
-  /// Hands over and ends, and starts again after that time.
+  /// The node shuts down gracefully, transferring leadership, and restarts after `downFor`.
   case restart(NodeID, downFor: TimeSpan)
-  /// Nothing arrives on these paths until the network is healed.
-  case cut([Path])
-  /// Every cut ends.
+  /// A partition: these paths drop all traffic until the network is healed.
+  case cut([NetworkPath])
+  /// Ends all partitions.
   case heal
-  /// Nothing leaves on this path for that time; then all of it at once.
-  case clog(Path, TimeSpan)
-  /// Both connections of a pair break while both ends live.
+  /// Traffic on the path is held for the given duration, then delivered in one burst.
+  case clog(NetworkPath, TimeSpan)
+  /// Both connections between two running nodes are reset.
   case reset(NodeID, NodeID)
-  /// Sectors of a disk, chosen so that a good copy of everything stays elsewhere, no longer hold
-  /// what was written.
-  case decay(NodeID, Decay)
+  /// Corrupts disk sectors, chosen so that an intact copy of the data remains elsewhere.
+  case decay(NodeID, SectorCorruption)
   /// The next write to the disk fails, once.
   case failWrite(NodeID)
   /// The next sync fails, once.
   case failSync(NodeID)
-  /// Syncs keep nothing for that time, and say that they did.
+  /// For the given duration, syncs report success without persisting anything.
   case lie(NodeID, TimeSpan)
-  /// Storage takes that much longer for what it does next.
+  /// Delays the next storage operation by the given duration.
   case stallDisk(NodeID, TimeSpan)
-  /// The disk has no free space for that time.
+  /// The disk has no free space for the given duration.
   case fillDisk(NodeID, TimeSpan)
-  /// The process has used up its memory for that time.
+  /// The process is at its memory limit for the given duration.
   case shortMemory(NodeID, TimeSpan)
-  /// The wall clock jumps; a label on entries, nothing decides by it.
+  /// The wall clock jumps. It is only used to timestamp entries.
   case jumpWallClock(NodeID, milliseconds: Int64)
-  /// An operator asks this node to pass leadership on.
+  /// An operator requests a leadership transfer from this node.
   case transfer(NodeID)
-  /// The same, and the node freezes in the middle of it.
+  /// Like `transfer`, but the node is suspended during the transfer.
   case freezeInTransfer(NodeID, after: TimeSpan, TimeSpan)
-  /// An operator asks this node for a snapshot.
+  /// An operator requests a snapshot on this node.
   case snapshot(NodeID)
-  /// An operator changes who belongs to the cluster.
-  case churn(Churn)
-  /// An operator stops a node, puts an older copy of its directory back and starts it again.
+  /// An operator changes the cluster membership.
+  case churn(MembershipChangeKind)
+  /// An operator stops the node, restores an older copy of its data directory and restarts it.
   case putBack(NodeID)
 }

@@ -1,51 +1,57 @@
 internal import Determinism
 
-/// How often each class of faults comes, relative to the others; zero: this seed does without.
+/// The relative frequency of each fault class. A weight of zero disables the class for this seed.
 public struct FaultWeights: Hashable, Sendable {
-  private static let order = FaultClass.drawn + FaultClass.drawnAside
-  // In that order.
+  private static let order = FaultClass.weighted + FaultClass.separatelyWeighted
+  // Indexed like `order`.
   private var weights: [UInt64] = []
   private(set) var total: UInt64 = 0
 
-  init(_ profile: Profile, _ dice: inout Dice) { draw(FaultClass.drawn, profile, &dice) }
-
-  /// Draws the weights that have dice of their own.
-  mutating func drawAside(_ profile: Profile, _ dice: inout Dice) {
-    draw(FaultClass.drawnAside, profile, &dice)
+  init(_ profile: FaultProfile, _ random: inout SeededRandom) {
+    draw(FaultClass.weighted, profile, &random)
   }
 
-  private mutating func draw(_ faults: [FaultClass], _ profile: Profile, _ dice: inout Dice) {
+  /// Chooses the weights of the classes that use a separate random generator.
+  mutating func drawSeparateWeights(_ profile: FaultProfile, _ random: inout SeededRandom) {
+    draw(FaultClass.separatelyWeighted, profile, &random)
+  }
+
+  private mutating func draw(
+    _ faults: [FaultClass], _ profile: FaultProfile, _ random: inout SeededRandom
+  ) {
     for fault in faults {
-      // Half of the seeds do without a class, so that another can show what it does alone.
-      let draw = dice.chance(1, in: 2) ? 1 + dice.below(Self.most(fault)) : 0
-      weights.append(profile.has(fault) ? draw : 0)
+      // Each class is disabled in half of the seeds, so that it does not mask the effects of
+      // others.
+      let draw = random.chance(1, in: 2) ? 1 + random.below(Self.weightLimit(fault)) : 0
+      weights.append(profile.includes(fault) ? draw : 0)
     }
     total = weights.reduce(0, +)
   }
 
-  /// The class at `place` of `total` when they lie side by side, each as wide as its weight.
-  func fault(at place: UInt64) -> FaultClass? {
-    var place = place
+  /// Returns the class whose cumulative weight range contains `offset`, a value below `total`.
+  func fault(at offset: UInt64) -> FaultClass? {
+    var offset = offset
     for (fault, weight) in zip(Self.order, weights) {
-      if place < weight { return fault }
-      place -= weight
+      if offset < weight { return fault }
+      offset -= weight
     }
     return nil
   }
 
-  /// Whether sectors may decay in this seed.
+  /// Whether this seed may corrupt disk sectors.
   public var hasDecay: Bool {
     let kinds: [FaultClass] = [.bitRot, .misdirectedWrite, .staleBlock, .readError]
     return zip(Self.order, weights).contains { $1 > 0 && kinds.contains($0) }
   }
 
-  /// Whether older copies of directories may be put back in this seed.
+  /// Whether this seed may restore older copies of data directories.
   public var hasOldCopies: Bool {
     zip(Self.order, weights).contains { $0 == .oldCopy && $1 > 0 }
   }
 
-  // A heal ends all cuts, so it comes about as often as one; no disk fault may hide the others.
-  private static func most(_ fault: FaultClass) -> UInt64 {
+  // Healing ends all partitions, so it has the same weight as partitioning. Disk faults have low
+  // weights so that they do not mask other faults.
+  private static func weightLimit(_ fault: FaultClass) -> UInt64 {
     switch fault {
     case .cut, .heal: 8
     case .powerLoss: 6

@@ -1,42 +1,42 @@
 public import Determinism
 public import RaftTypes
 
-/// Ways in which a network falls apart; each may also fall apart in one direction only.
+/// The topology of a network partition. Each can also be made one-way.
 public enum PartitionShape: CaseIterable, Sendable {
-  /// One node is alone.
+  /// One node is isolated.
   case one
-  /// Some fewer than half are apart from the rest.
+  /// A minority is separated from the other nodes.
   case minority
-  /// The leader is alone, if one is known.
+  /// The leader is isolated, if one is known.
   case leaderAlone
-  /// The leader is apart from the rest with fewer than half, who go on believing in it.
+  /// The leader is in a minority partition, whose members keep following it.
   case leaderAndFew
-  /// Everybody sees a majority, and no two the same one: each reaches its neighbours on a ring.
+  /// Each node reaches only its neighbors on a ring, so each sees a different majority.
   case majoritiesRing
-  /// Two halves that only one node sees both of.
+  /// The cluster is split in two, and one node reaches both sides.
   case bridge
-  /// One direction of one pair.
+  /// One direction between one pair of nodes is blocked.
   case oneWay
-  /// One node hears nobody, but is heard.
+  /// One node can send but not receive.
   case deaf
 
-  /// The paths that go dead.
+  /// Returns the network paths that this partition blocks.
   public func paths(
-    among nodes: [NodeID], leader: NodeID?, _ dice: inout Dice
-  ) -> [Path] {
-    let shuffled = nodes.shuffled(&dice)
+    among nodes: [NodeID], leader: NodeID?, _ random: inout SeededRandom
+  ) -> [NetworkPath] {
+    let shuffled = nodes.shuffled(&random)
     guard let first = shuffled.first, nodes.count > 1 else { return [] }
     switch self {
-    case .one: return Self.apart([first], shuffled)
-    case .leaderAlone: return Self.apart([leader ?? first], shuffled)
+    case .one: return Self.isolate([first], shuffled)
+    case .leaderAlone: return Self.isolate([leader ?? first], shuffled)
     case .minority:
-      let count = 1 + Int(dice.below(UInt64(max(1, (nodes.count - 1) / 2))))
-      return Self.apart(Array(shuffled.prefix(count)), shuffled)
+      let count = 1 + Int(random.below(UInt64(max(1, (nodes.count - 1) / 2))))
+      return Self.isolate(Array(shuffled.prefix(count)), shuffled)
     case .leaderAndFew:
       let center = leader ?? first
       let others = shuffled.filter { $0 != center }
-      let few = dice.below(UInt64(max(1, (nodes.count - 1) / 2)))
-      return Self.apart([center] + others.prefix(Int(few)), shuffled)
+      let followerCount = random.below(UInt64(max(1, (nodes.count - 1) / 2)))
+      return Self.isolate([center] + others.prefix(Int(followerCount)), shuffled)
     case .majoritiesRing:
       // A majority, with the node itself in the middle of it.
       let reach = (nodes.count / 2 + 1) / 2
@@ -49,52 +49,54 @@ public enum PartitionShape: CaseIterable, Sendable {
     case .bridge:
       let rest = shuffled.dropFirst()
       let half = Array(rest.prefix(rest.count / 2))
-      return Self.apart(half, Array(rest))
-    case .oneWay: return [Path(from: first, to: shuffled[1])]
-    case .deaf: return shuffled.dropFirst().map { Path(from: $0, to: first) }
+      return Self.isolate(half, Array(rest))
+    case .oneWay: return [NetworkPath(from: first, to: shuffled[1])]
+    case .deaf: return shuffled.dropFirst().map { NetworkPath(from: $0, to: first) }
     }
   }
 
-  /// Of every pair that a cut divides only one direction: seen from the first node always the same
-  /// one, so that it is deaf or mute, or one by chance for each pair.
-  public static func halved(_ cut: [Path], _ dice: inout Dice) -> [Path] {
+  /// Makes a partition one-way by blocking only one direction per pair of nodes: from the first
+  /// node, to the first node, or at random for each pair.
+  public static func halved(_ cut: [NetworkPath], _ random: inout SeededRandom) -> [NetworkPath] {
     guard let first = cut.first?.from else { return [] }
-    let mode = dice.below(3)
-    var kept: [Path] = []
+    let mode = random.below(3)
+    var kept: [NetworkPath] = []
     for path in cut {
-      let reverse = Path(from: path.to, to: path.from)
+      let reverse = NetworkPath(from: path.to, to: path.from)
       guard !kept.contains(path), !kept.contains(reverse) else { continue }
       let isKept =
         switch mode {
         case 0: path.from == first
         case 1: path.to == first
-        case _: dice.chance(1, in: 2)
+        case _: random.chance(1, in: 2)
         }
       kept.append(isKept || !cut.contains(reverse) ? path : reverse)
     }
     return kept
   }
 
-  private static func pairs(_ nodes: [NodeID]) -> [Path] {
-    nodes.flatMap { a in nodes.filter { $0 != a }.map { Path(from: a, to: $0) } }
+  private static func pairs(_ nodes: [NodeID]) -> [NetworkPath] {
+    nodes.flatMap { a in nodes.filter { $0 != a }.map { NetworkPath(from: a, to: $0) } }
   }
 
-  private static func apart(_ group: [NodeID], _ nodes: [NodeID]) -> [Path] {
+  private static func isolate(_ group: [NodeID], _ nodes: [NodeID]) -> [NetworkPath] {
     pairs(nodes).filter { group.contains($0.from) != group.contains($0.to) }
   }
 }
 
 extension Array {
-  /// The elements in an order that the dice choose (Fisher and Yates).
-  public func shuffled(_ dice: inout Dice) -> [Element] {
+  /// Returns the elements in random order (Fisher-Yates shuffle).
+  public func shuffled(_ random: inout SeededRandom) -> [Element] {
     var result = self
     for i in result.indices.dropFirst().reversed() {
-      result.swapAt(i, Int(dice.below(UInt64(i + 1))))
+      result.swapAt(i, Int(random.below(UInt64(i + 1))))
     }
     return result
   }
 
-  /// One of the elements.
-  /// - Precondition: there is one.
-  public func pick(_ dice: inout Dice) -> Element { self[Int(dice.below(UInt64(count)))] }
+  /// Returns a random element.
+  /// - Precondition: The array is not empty.
+  public func pick(_ random: inout SeededRandom) -> Element {
+    self[Int(random.below(UInt64(count)))]
+  }
 }

@@ -1,5 +1,5 @@
-/// Reads values written in EDN (github.com/edn-format/edn): the subset that histories use, which is
-/// all but ratios. Tags are read through to the value they mark.
+/// Parses EDN (github.com/edn-format/edn), except for ratios, which histories do not use. Tags are
+/// ignored.
 struct EDNParser {
   private let bytes: [UInt8]
   private var position: Int
@@ -9,14 +9,14 @@ struct EDNParser {
     self.position = position
   }
 
-  /// Whether nothing is left, not even a bracket that closes nothing.
+  /// Whether all input is consumed. False if an unmatched closing bracket remains.
   var isAtEnd: Bool { position == bytes.count }
 
-  /// The next value; nil at the end of the text, or before a bracket that closes nothing.
-  mutating func next() throws(MalformedText) -> HistoryValue? { try next(depth: 0) }
+  /// Returns the next value, or nil at the end of the input or at an unmatched closing bracket.
+  mutating func next() throws(HistorySyntaxError) -> HistoryValue? { try next(depth: 0) }
 
-  // nil at the end of the text or before a closing bracket.
-  private mutating func next(depth: Int) throws(MalformedText) -> HistoryValue? {
+  // Returns nil at the end of the input or at a closing bracket.
+  private mutating func next(depth: Int) throws(HistorySyntaxError) -> HistoryValue? {
     while let byte = peek() {
       if byte.isBlank || byte == UInt8(ascii: ",") {
         position += 1
@@ -24,7 +24,9 @@ struct EDNParser {
         while let byte = peek(), byte != UInt8(ascii: "\n") { position += 1 }
       } else if byte == UInt8(ascii: "#"), peek(1) == UInt8(ascii: "_") {
         position += 2
-        guard try value(depth: depth + 1) != nil else { throw MalformedText("#_ before nothing") }
+        guard try value(depth: depth + 1) != nil else {
+          throw HistorySyntaxError("#_ before nothing")
+        }
       } else {
         return try value(depth: depth)
       }
@@ -36,9 +38,9 @@ struct EDNParser {
     position + ahead < bytes.count ? bytes[position + ahead] : nil
   }
 
-  private mutating func value(depth: Int) throws(MalformedText) -> HistoryValue? {
+  private mutating func value(depth: Int) throws(HistorySyntaxError) -> HistoryValue? {
     guard depth <= Limits.nesting else {
-      throw MalformedText("more than \(Limits.nesting) values inside each other")
+      throw HistorySyntaxError("more than \(Limits.nesting) values inside each other")
     }
     guard let byte = peek() else { return nil }
     switch byte {
@@ -54,7 +56,7 @@ struct EDNParser {
       }
       _ = token()
       guard let tagged = try next(depth: depth + 1) else {
-        throw MalformedText("a tag before nothing")
+        throw HistorySyntaxError("a tag before nothing")
       }
       return tagged
     default: return try atom()
@@ -63,23 +65,25 @@ struct EDNParser {
 
   private mutating func items(
     until closing: UInt8, depth: Int
-  ) throws(MalformedText) -> [HistoryValue] {
+  ) throws(HistorySyntaxError) -> [HistoryValue] {
     position += 1
     var items: [HistoryValue] = []
     while let item = try next(depth: depth + 1) { items.append(item) }
-    guard peek() == closing else { throw MalformedText("a bracket is missing") }
+    guard peek() == closing else { throw HistorySyntaxError("a bracket is missing") }
     position += 1
     return items
   }
 
-  private mutating func entries(depth: Int) throws(MalformedText) -> [HistoryValue.Entry] {
+  private mutating func entries(depth: Int) throws(HistorySyntaxError) -> [HistoryValue.Entry] {
     let flat = try items(until: UInt8(ascii: "}"), depth: depth)
-    guard flat.count.isMultiple(of: 2) else { throw MalformedText("a map key without a value") }
+    guard flat.count.isMultiple(of: 2) else {
+      throw HistorySyntaxError("a map key without a value")
+    }
     return stride(from: 0, to: flat.count, by: 2).map { .init(flat[$0], flat[$0 + 1]) }
   }
 
-  // A string may hold anything but its end; escapes are those of JSON and Java.
-  private mutating func string() throws(MalformedText) -> String {
+  // A string ends at the first unescaped quote. Escapes are as in JSON and Java.
+  private mutating func string() throws(HistorySyntaxError) -> String {
     position += 1
     var text: [UInt8] = []
     while let byte = peek() {
@@ -87,18 +91,18 @@ struct EDNParser {
       switch byte {
       case UInt8(ascii: "\""):
         guard let string = String(validating: text, as: UTF8.self) else {
-          throw MalformedText("a string that is not UTF-8")
+          throw HistorySyntaxError("a string that is not UTF-8")
         }
         return string
       case UInt8(ascii: "\\"): text.append(contentsOf: Array(try escaped().utf8))
       default: text.append(byte)
       }
     }
-    throw MalformedText("a string never ends")
+    throw HistorySyntaxError("a string never ends")
   }
 
-  private mutating func escaped() throws(MalformedText) -> Character {
-    guard let byte = peek() else { throw MalformedText("a string never ends") }
+  private mutating func escaped() throws(HistorySyntaxError) -> Character {
+    guard let byte = peek() else { throw HistorySyntaxError("a string never ends") }
     position += 1
     switch byte {
     case UInt8(ascii: "n"): return "\n"
@@ -113,24 +117,24 @@ struct EDNParser {
       guard digits.count == 4,
         let code = UInt32(String(decoding: digits, as: UTF8.self), radix: 16),
         let scalar = UnicodeScalar(code)
-      else { throw MalformedText("a \\u escape that names no character") }
+      else { throw HistorySyntaxError("a \\u escape that names no character") }
       position += 4
       return Character(scalar)
-    default: throw MalformedText("an escape that EDN does not know")
+    default: throw HistorySyntaxError("an escape that EDN does not know")
     }
   }
 
   private mutating func token() -> String {
     let start = position
-    // A character is a backslash and any one byte at least, be it a bracket.
+    // A character literal is a backslash plus at least one byte, which may be a bracket.
     position = min(position + (peek() == UInt8(ascii: "\\") ? 2 : 1), bytes.count)
-    while let byte = peek(), !byte.isBlank, !Self.ends.contains(byte) { position += 1 }
+    while let byte = peek(), !byte.isBlank, !Self.delimiters.contains(byte) { position += 1 }
     return String(decoding: bytes[start..<position], as: UTF8.self)
   }
 
-  private static let ends = Array(",;\"()[]{}".utf8)
+  private static let delimiters = Array(",;\"()[]{}".utf8)
 
-  private mutating func atom() throws(MalformedText) -> HistoryValue {
+  private mutating func atom() throws(HistorySyntaxError) -> HistoryValue {
     let word = token()
     switch word {
     case "nil": return .null
@@ -139,25 +143,25 @@ struct EDNParser {
     default: break
     }
     if word.first == ":" {
-      guard word.count > 1 else { throw MalformedText("a keyword without a name") }
+      guard word.count > 1 else { throw HistorySyntaxError("a keyword without a name") }
       return .keyword(String(word.dropFirst()))
     }
-    guard let first = word.utf8.first else { throw MalformedText("an empty word") }
+    guard let first = word.utf8.first else { throw HistorySyntaxError("an empty word") }
     let signed = first == UInt8(ascii: "-") || first == UInt8(ascii: "+")
     if first.isDigit || (signed && word.utf8.dropFirst().first?.isDigit == true) {
       return try number(word)
     }
-    // Symbols and characters carry no meaning in a history; they are kept as the text they are.
+    // Symbols and characters have no special meaning in a history, so keep them as text.
     return .text(word)
   }
 
-  private func number(_ word: String) throws(MalformedText) -> HistoryValue {
+  private func number(_ word: String) throws(HistorySyntaxError) -> HistoryValue {
     let isExact = word.last == "N" || word.last == "M"
     let digits = isExact ? String(word.dropLast()) : word
     if let integer = Int64(digits) { return .integer(integer) }
     guard digits.utf8.contains(where: { !$0.isDigit && $0 != UInt8(ascii: "-") }),
       let decimal = Double(digits), decimal.isFinite
-    else { throw MalformedText("\(word.prefix(40)) is not a number of 64 bits") }
+    else { throw HistorySyntaxError("\(word.prefix(40)) is not a number of 64 bits") }
     return .decimal(decimal)
   }
 }

@@ -1,11 +1,11 @@
-/// Writes values as EDN, on one line, in the order in which they stand.
+/// Serializes values as single-line EDN, preserving their order.
 struct EDNWriter {
   private(set) var bytes: [UInt8] = []
 
   mutating func append(_ value: HistoryValue) {
     switch value {
     case .null: append("nil")
-    case .boolean(let truth): append(truth ? "true" : "false")
+    case .boolean(let flag): append(flag ? "true" : "false")
     case .integer(let number): append(String(number))
     case .decimal(let number): append(number.description)
     case .text(let text): append(quoted: text)

@@ -1,8 +1,8 @@
-/// What the clients of a run asked and learned: each invocation joined to its completion.
+/// The client operations of a test run, with each invocation paired with its completion.
 public struct History: Sendable {
-  /// In the order of their invocations.
+  /// The operations in invocation order.
   public private(set) var operations: [HistoryOperation] = []
-  /// Events seen, those of the nemesis among them: positions count them all.
+  /// The number of events, including nemesis events, which also occupy positions.
   public private(set) var eventCount = 0
 
   private var open: [HistoryProcess: Int] = [:]
@@ -22,10 +22,10 @@ public struct History: Sendable {
     try reader.finish { (event, line) throws(HistoryError) in try append(event, line: line) }
   }
 
-  /// Adds the next event; `line` is where a person would look for it.
+  /// Appends an event. `line` is used in error messages.
   ///
-  /// An operation without a completion stays unknown. The nemesis is no client: its events take a
-  /// position and nothing more.
+  /// An operation that never completes has an unknown outcome. Nemesis events occupy a position but
+  /// create no operation.
   public mutating func append(
     _ event: HistoryEvent, line: Int
   ) throws(HistoryError) {

@@ -1,13 +1,13 @@
-/// Why bytes are not a history. Every case names the line where reading stopped, counted from one.
+/// An error in reading or writing a history. Line numbers start at 1.
 public enum HistoryError: Error, Hashable, Sendable {
-  /// The text is no event: repair the line, or leave the file out.
+  /// The line cannot be parsed as an event.
   case malformed(line: Int, reason: String)
-  /// The lines contradict each other (a completion without an invocation, two operations open at
-  /// once): the recorder is broken, and no verdict about the system would mean anything.
+  /// A completion has no matching invocation, or a process has two open operations. This indicates
+  /// a bug in the recorder.
   case unpaired(line: Int, reason: String)
-  /// More than `Limits` allows: check the history in parts.
+  /// The history exceeds `Limits` and must be checked in parts.
   case tooLarge(line: Int, reason: String)
-  /// The event cannot be said in the format asked for: write NDJSON or EDN.
+  /// The requested format cannot represent the event. Use NDJSON or EDN.
   case notExpressible(reason: String)
 }
 
@@ -22,8 +22,8 @@ extension HistoryError: CustomStringConvertible {
   }
 }
 
-/// A text that is not what its place asks for; the reader adds the line.
-struct MalformedText: Error {
+/// A parse error without a location. `HistoryReader` adds the line number.
+struct HistorySyntaxError: Error {
   let reason: String
   init(_ reason: String) { self.reason = reason }
 }

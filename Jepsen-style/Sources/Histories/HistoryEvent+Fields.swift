@@ -1,8 +1,8 @@
 extension HistoryEvent {
-  /// An event from the map that spells it, in Jepsen's names: `process`, `type`, `f`, `value`,
-  /// `time`, `error`, and `key`, which is ours. Other names are passed over.
-  init(fields value: HistoryValue) throws(MalformedText) {
-    guard let entries = value.map else { throw MalformedText("an event must be a map") }
+  /// Creates an event from a map with Jepsen's fields (`process`, `type`, `f`, `value`, `time`,
+  /// `error`) and Quoin's `key`. Other fields are ignored.
+  init(fields value: HistoryValue) throws(HistorySyntaxError) {
+    guard let entries = value.map else { throw HistorySyntaxError("an event must be a map") }
     var process: HistoryProcess?
     var kind: Kind?
     var function: String?
@@ -22,9 +22,9 @@ extension HistoryEvent {
       default: break
       }
     }
-    guard let process else { throw MalformedText("no process: a whole number or a name") }
-    guard let kind else { throw MalformedText("no type: invoke, ok, fail or info") }
-    guard let function else { throw MalformedText("no f: the name of the function") }
+    guard let process else { throw HistorySyntaxError("no process: a whole number or a name") }
+    guard let kind else { throw HistorySyntaxError("no type: invoke, ok, fail or info") }
+    guard let function else { throw HistorySyntaxError("no f: the name of the function") }
     self.init(
       process: process, kind: kind, function: function, key: key,
       value: function == "txn" ? argument.withMicroOperationKeywords : argument, time: time,
@@ -64,8 +64,8 @@ extension HistoryProcess {
 }
 
 extension HistoryValue {
-  /// A transaction whose micro-operations begin with keywords, as EDN writes them, whoever wrote
-  /// it.
+  /// The transaction with its micro-operation names converted to keywords, so that JSON and EDN
+  /// input are equivalent.
   fileprivate var withMicroOperationKeywords: HistoryValue {
     guard let operations = list else { return self }
     return .list(

@@ -1,26 +1,26 @@
-/// One line of a history: a process asks for something, or learns what became of it.
+/// One line of a history: the invocation or completion of an operation.
 public struct HistoryEvent: Hashable, Sendable {
-  /// What a line says about its operation. Jepsen's names.
+  /// The event type, as named by Jepsen.
   public enum Kind: String, Hashable, Sendable, CaseIterable {
-    /// The request is about to leave.
+    /// The request is about to be sent.
     case invoke
-    /// It happened, and `value` says what came back.
+    /// The operation succeeded, and `value` is its result.
     case ok
-    /// It certainly did not happen.
+    /// The operation definitely had no effect.
     case fail
-    /// Unknown: it may take effect at any later time, or never.
+    /// The outcome is unknown: the operation may take effect at any later time, or never.
     case info
   }
 
   public var process: HistoryProcess
   public var kind: Kind
-  /// What was asked: "read", "write", "cas", "add", "txn", …
+  /// The operation's name, such as "read", "write", "cas", "add" or "txn".
   public var function: String
-  /// The object that was asked; nil when the history has only one, or when `value` names its keys.
+  /// The object operated on. Nil if the history has only one, or if `value` contains the keys.
   public var key: HistoryValue?
   /// The argument in an invocation, the result in a completion.
   public var value: HistoryValue
-  /// Nanoseconds since the recording began; checkers go by the order of the events only.
+  /// Nanoseconds since recording began. Checkers ignore this and use only event order.
   public var time: UInt64?
   /// Why an operation failed or is unknown.
   public var error: String?
@@ -39,13 +39,13 @@ public struct HistoryEvent: Hashable, Sendable {
   }
 }
 
-/// Who acts: a logical client thread, which has at most one operation open, or something else with
-/// a name.
+/// The source of an event: a logical client thread with at most one open operation, or a named
+/// process.
 public enum HistoryProcess: Hashable, Sendable {
   case client(Int64)
   case named(String)
 
-  /// The injector of faults. Its events are notes between the operations and are never paired.
+  /// The fault injector. Its events are annotations and are never paired.
   public static let nemesis = HistoryProcess.named("nemesis")
 }
 

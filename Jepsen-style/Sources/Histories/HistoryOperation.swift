@@ -1,31 +1,32 @@
-/// One request of one process, from its invocation to what is known about it at the end.
+/// A client request, from its invocation to its outcome.
 public struct HistoryOperation: Hashable, Sendable {
-  /// What the recorder can swear to.
+  /// The outcome of an operation as observed by the client.
   public enum Outcome: Hashable, Sendable {
-    /// It took effect once, between invocation and completion.
+    /// The operation took effect once, between its invocation and completion.
     case ok
-    /// It took no effect and never will.
+    /// The operation had no effect and never will.
     case failed
-    /// It may take effect once at any time after its invocation, even after the history, or never.
+    /// The operation may take effect once at any time after its invocation, even after the history
+    /// ends, or never.
     case unknown
   }
 
   public let process: HistoryProcess
   public let function: String
   public let key: HistoryValue?
-  /// What was asked.
+  /// The value passed in the invocation.
   public let argument: HistoryValue
-  /// What came back; null unless the outcome is `ok`.
+  /// The returned value. Null unless the outcome is `ok`.
   public internal(set) var result = HistoryValue.null
   public internal(set) var outcome = Outcome.unknown
   /// Position of the invocation among the events of the history, from zero.
   public let invoked: Int
   /// Position of the completion; nil while the outcome is unknown.
   public internal(set) var completed: Int?
-  /// Nanoseconds, where the recording has them.
+  /// The invocation time in nanoseconds, if recorded.
   public let invokedAt: UInt64?
   public internal(set) var completedAt: UInt64?
-  /// Why it failed or is unknown.
+  /// The reason for a failed or unknown outcome.
   public internal(set) var error: String?
 
   init(_ event: HistoryEvent, at position: Int) {
@@ -37,8 +38,7 @@ public struct HistoryOperation: Hashable, Sendable {
     invokedAt = event.time
   }
 
-  /// Whether this operation had its answer before the other was asked: the order that real time
-  /// imposes.
+  /// Whether this operation completed before `other` was invoked (real-time order).
   public func precedes(_ other: HistoryOperation) -> Bool {
     if let completed { completed < other.invoked } else { false }
   }

@@ -1,27 +1,27 @@
-/// Reads a history in pieces, whatever its format, and hands out one event after the other.
+/// A streaming parser for histories in any supported format.
 ///
-/// Holds one event's text at most (`Limits.recordBytes`). The first error ends the reading: what
-/// follows a line that cannot be read would be a different history.
+/// Buffers at most one event (`Limits.recordBytes`). Stops at the first error, because skipping a
+/// line would change the history's meaning.
 public struct HistoryReader {
-  /// What the first bytes looked like; nil until enough of them came.
+  /// The detected format, or nil until enough bytes have arrived.
   public private(set) var format: HistoryFormat?
-  /// Events handed out so far.
+  /// The number of events emitted so far.
   public private(set) var count = 0
 
   private var head: [UInt8] = []
-  private var cutter: RecordCutter?
+  private var splitter: HistoryRecordSplitter?
 
   public init() {}
 
-  /// Takes the next bytes of the file; calls `receive` with each event that they complete and the
-  /// line on which it starts.
+  /// Parses the next chunk of input, calling `receive` with each complete event and its starting
+  /// line.
   public mutating func read(
     _ bytes: some Sequence<UInt8>,
     _ receive: (HistoryEvent, _ line: Int) throws(HistoryError) -> Void
   ) throws(HistoryError) {
     for byte in bytes {
-      guard cutter == nil else {
-        try take(byte, receive)
+      guard splitter == nil else {
+        try feed(byte, receive)
         continue
       }
       head.append(byte)
@@ -33,35 +33,36 @@ public struct HistoryReader {
     }
   }
 
-  /// Ends the file; a last line without a newline is a line too.
+  /// Signals the end of input, and parses a final line that has no newline.
   public mutating func finish(
     _ receive: (HistoryEvent, _ line: Int) throws(HistoryError) -> Void
   ) throws(HistoryError) {
-    if cutter == nil {
+    if splitter == nil {
       guard head.contains(where: { !$0.isBlank }) else { return }
       try begin(.edn, receive)
     }
-    if let record = try cutter?.finish() { try hand(record, receive) }
+    if let record = try splitter?.finish() { try emit(record, receive) }
   }
 
   private mutating func begin(
     _ format: HistoryFormat, _ receive: (HistoryEvent, Int) throws(HistoryError) -> Void
   ) throws(HistoryError) {
     self.format = format
-    cutter = RecordCutter(format: format)
+    splitter = HistoryRecordSplitter(format: format)
     let first = head
     head = []
-    for byte in first { try take(byte, receive) }
+    for byte in first { try feed(byte, receive) }
   }
 
-  private mutating func take(
+  private mutating func feed(
     _ byte: UInt8, _ receive: (HistoryEvent, Int) throws(HistoryError) -> Void
   ) throws(HistoryError) {
-    if let record = try cutter?.take(byte) { try hand(record, receive) }
+    if let record = try splitter?.feed(byte) { try emit(record, receive) }
   }
 
-  private mutating func hand(
-    _ record: RecordCutter.Record, _ receive: (HistoryEvent, Int) throws(HistoryError) -> Void
+  private mutating func emit(
+    _ record: HistoryRecordSplitter.Record,
+    _ receive: (HistoryEvent, Int) throws(HistoryError) -> Void
   ) throws(HistoryError) {
     guard let event = try event(of: record) else { return }
     guard count < Limits.events else {
@@ -71,10 +72,11 @@ public struct HistoryReader {
     try receive(event, record.line)
   }
 
-  // nil for an EDN form that is discarded or only a comment.
-  private func event(of record: RecordCutter.Record) throws(HistoryError) -> HistoryEvent? {
+  // Returns nil for an EDN form that is discarded or contains only a comment.
+  private func event(of record: HistoryRecordSplitter.Record) throws(HistoryError) -> HistoryEvent?
+  {
     guard let format else { return nil }
-    do throws(MalformedText) {
+    do throws(HistorySyntaxError) {
       switch format {
       case .ndjson: return try HistoryEvent(fields: HistoryValue(json: record.bytes))
       case .jepsenLog: return try JepsenLog.event(record.bytes)
@@ -82,7 +84,7 @@ public struct HistoryReader {
         var parser = EDNParser(record.bytes)
         guard let value = try parser.next() else { return nil }
         guard try parser.next() == nil, parser.isAtEnd else {
-          throw MalformedText("more text after the event")
+          throw HistorySyntaxError("more text after the event")
         }
         return try HistoryEvent(fields: value)
       }

@@ -1,8 +1,7 @@
-/// Collects the events of a run while it happens. Whoever drives the clients owns it and calls it
-/// from one thread, so that the order of the calls is the order of the events.
+/// Records the events of a test run. Use it from one thread, so that call order is event order.
 ///
-/// Call `invoke` before the request leaves and `complete` after the answer came: a recording may
-/// make operations longer than they were, never shorter, and then no verdict accuses wrongly.
+/// Call `invoke` before sending a request and `complete` after receiving the response. Recorded
+/// intervals may be longer than the real ones, but shorter ones could cause false violations.
 public struct HistoryRecorder: Sendable {
   public private(set) var events: [HistoryEvent] = []
 
@@ -10,13 +9,12 @@ public struct HistoryRecorder: Sendable {
 
   public init() {}
 
-  /// Whether there is no room for another operation with its completion; what is open may still
-  /// complete.
+  /// Whether there is no room for another operation. Open operations can still be completed.
   public var isFull: Bool { events.count + open.count + 2 > Limits.events }
 
-  /// The process is about to send a request.
+  /// Records that a process is about to send a request.
   ///
-  /// - Precondition: nothing of this process is open, and the recorder is not full.
+  /// - Precondition: The process has no open operation, and the recorder is not full.
   public mutating func invoke(
     _ process: HistoryProcess, _ function: String, key: HistoryValue? = nil,
     _ argument: HistoryValue = .null, at time: UInt64? = nil
@@ -29,10 +27,10 @@ public struct HistoryRecorder: Sendable {
     events.append(event)
   }
 
-  /// The process learned what became of its request. `result` is what came back; without one the
-  /// argument is repeated, as Jepsen does for writes.
+  /// Records the outcome of a process's request. If `result` is nil, the argument is repeated, as
+  /// Jepsen does for writes.
   ///
-  /// - Precondition: an operation of this process is open.
+  /// - Precondition: The process has an open operation.
   public mutating func complete(
     _ process: HistoryProcess, _ outcome: HistoryOperation.Outcome, _ result: HistoryValue? = nil,
     at time: UInt64? = nil, error: String? = nil
@@ -52,7 +50,7 @@ public struct HistoryRecorder: Sendable {
         value: result ?? invocation.value, time: time, error: error))
   }
 
-  /// A fault began or ended: a note between the operations, which checkers pass over.
+  /// Records the start or end of a fault as a nemesis event, which checkers ignore.
   public mutating func note(
     _ function: String, _ value: HistoryValue = .null, at time: UInt64? = nil
   ) {

@@ -1,19 +1,18 @@
 import JSONText
 
 extension HistoryValue {
-  /// Reads one JSON document; what is inside more than `Limits.nesting` values is refused by the
-  /// scanner.
-  init(json bytes: [UInt8]) throws(MalformedText) {
+  /// Parses one JSON document. The scanner rejects nesting deeper than `Limits.nesting`.
+  init(json bytes: [UInt8]) throws(HistorySyntaxError) {
     var scanner = JSONScanner(bytes)
-    do throws(JSONFault) {
+    do throws(JSONError) {
       self = try HistoryValue(from: &scanner)
       try scanner.finish()
     } catch {
-      throw MalformedText(error.description)
+      throw HistorySyntaxError(error.description)
     }
   }
 
-  private init(from scanner: inout JSONScanner) throws(JSONFault) {
+  private init(from scanner: inout JSONScanner) throws(JSONError) {
     switch try scanner.peek() {
     case .null:
       guard try scanner.readNull() else { throw .expected("null", at: scanner.offset) }
@@ -38,11 +37,11 @@ extension HistoryValue {
 
   private static func number(
     from scanner: inout JSONScanner
-  ) throws(JSONFault) -> HistoryValue {
+  ) throws(JSONError) -> HistoryValue {
     let start = scanner.offset
     let digits = String(decoding: try scanner.skipValue(), as: UTF8.self)
     if let integer = Int64(digits) { return .integer(integer) }
-    // An integer beyond 64 bits would lose digits as a double, and two values could become one.
+    // Reject integers beyond 64 bits: as doubles, distinct values could compare equal.
     let isFraction = digits.utf8.contains { byte in
       byte == UInt8(ascii: ".") || byte | 0x20 == UInt8(ascii: "e")
     }
@@ -52,12 +51,12 @@ extension HistoryValue {
     return .decimal(decimal)
   }
 
-  /// Appends the value; keywords become strings, and so do the keys of maps (EDN's notation where a
-  /// key is no word), for JSON knows neither.
+  /// Writes the value as JSON. Keywords and map keys become strings, using EDN notation for keys
+  /// that are not text.
   func append(to writer: inout JSONWriter) {
     switch self {
     case .null: writer.null()
-    case .boolean(let truth): writer.value(truth)
+    case .boolean(let flag): writer.value(flag)
     case .integer(let number): writer.value(document: String(number).utf8)
     case .decimal(let number): writer.value(number)
     case .text(let text), .keyword(let text): writer.value(text)

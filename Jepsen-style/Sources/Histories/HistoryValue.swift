@@ -1,7 +1,7 @@
-/// A value as a recorded history writes it: what JSON and EDN have in common, plus EDN's keywords.
+/// A value in a history: the types common to JSON and EDN, plus EDN keywords.
 ///
-/// Maps keep the order in which they were written, so that two runs print the same bytes. An EDN
-/// set is read as a list: a history says what was seen, and order is the checker's business.
+/// Maps preserve their order, so that output is deterministic. EDN sets are read as lists, and each
+/// checker decides whether order matters.
 public enum HistoryValue: Hashable, Sendable {
   /// JSON `null`, EDN `nil`: never written, not known, or no value.
   case null
@@ -25,7 +25,7 @@ public enum HistoryValue: Hashable, Sendable {
     }
   }
 
-  /// The characters of a text or a keyword: the two spell the same word in JSON and in EDN.
+  /// The string of a text or keyword value. JSON uses text where EDN uses keywords.
   public var word: String? {
     switch self {
     case .text(let word), .keyword(let word): word

@@ -1,8 +1,8 @@
 import JSONText
 
-/// Writes events, one a line, in one of the formats; what it writes, `HistoryReader` reads.
+/// Serializes events, one per line, in a format that `HistoryReader` can read.
 ///
-/// NDJSON turns keywords into text, Jepsen's log leaves the time out; all else returns as it was.
+/// Events round-trip, except that NDJSON turns keywords into text and the Jepsen log omits times.
 public struct HistoryWriter: Sendable {
   public let format: HistoryFormat
 
@@ -21,7 +21,7 @@ public struct HistoryWriter: Sendable {
     bytes.append(UInt8(ascii: "\n"))
   }
 
-  /// All events of a recording.
+  /// Serializes all the given events.
   public func bytes(of events: [HistoryEvent]) throws(HistoryError) -> [UInt8] {
     var bytes: [UInt8] = []
     for event in events { try append(event, to: &bytes) }

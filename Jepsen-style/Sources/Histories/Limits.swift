@@ -1,15 +1,15 @@
-/// What bounds the memory of a reader whatever the bytes are.
+/// Limits that bound a history reader's memory use on any input.
 public enum Limits {
-  /// Bytes of one event's text: a transaction of 128 operations (the product's limit) whose reads
-  /// return lists of 1,000 eight-byte numbers is 1 MiB.
+  /// The maximum size of one event. A transaction of 128 operations (Quoin's limit) that each read
+  /// 1,000 eight-byte numbers takes 1 MiB.
   public static let recordBytes = 1 << 20
 
-  /// Values inside values: an event needs five (event, transaction, micro-operation, list,
-  /// element); the rest is room for maps as values. Parsing recurses, and 64 frames fit every
-  /// thread's stack.
+  /// The maximum nesting depth. An event needs five levels (event, transaction, micro-operation,
+  /// list, element), and the rest allows for map values. Parsing is recursive, and 64 frames fit on
+  /// any thread's stack.
   public static let nesting = 64
 
-  /// Events of one history: an operation takes some 250 bytes of memory, so two million events are
-  /// 250 MB.
+  /// The maximum number of events in a history. At about 250 bytes per operation, two million
+  /// events take 250 MB.
   public static let events = 2_000_000
 }

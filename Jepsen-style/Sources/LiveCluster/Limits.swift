@@ -1,28 +1,31 @@
-/// The bounds of a live run.
+/// Limits and thresholds for fault-injection runs against real processes.
 enum Limits {
-  /// Bytes that wait in one direction of a proxied connection before its sender is stopped: what
-  /// a kernel buffers on both sides of a long line.
-  static let laneBytes = 8 << 20
-  /// The longest frame of the protocol; what claims to be longer is passed on as it comes.
+  /// The bytes that the proxy buffers per direction before it applies backpressure. Comparable to
+  /// the kernel buffers of a high-latency link.
+  static let proxyBufferBytes = 8 << 20
+  /// The maximum peer frame size. Data that declares a greater length is forwarded unparsed.
   static let frameBytes = 32 << 20
-  /// What a lost segment costs TCP: its least retransmission timeout on Linux, in nanoseconds.
+  /// The delay for a simulated packet loss, in nanoseconds: Linux's minimum TCP retransmission
+  /// timeout.
   static let retransmission: UInt64 = 200_000_000
-  /// How long an overtaken message waits, in nanoseconds: some messages are sent in that time.
-  static let overtaken: UInt64 = 30_000_000
-  /// Of so many lost frames one breaks its connection.
-  static let lossesABreak: UInt64 = 10
-  /// Requests in the last seconds of a run that must be answered in time, in per cent.
-  static let answeredPerCent = 99.0
-  /// A request of the last seconds must be answered within so many nanoseconds.
-  static let answerTime: UInt64 = 2_000_000_000
-  /// Bytes of an answer that is read without the client's library.
-  static let plainBytes = 1 << 20
-  /// A node that has been behind for so long, in nanoseconds, may not call itself ready.
+  /// The delay of a reordered message, in nanoseconds. It is long enough for several others to
+  /// overtake it.
+  static let reorderDelay: UInt64 = 30_000_000
+  /// One in this many lost frames resets its connection.
+  static let lossesPerReset: UInt64 = 10
+  /// The percentage of requests that must complete in time during the recovery period.
+  static let minSuccessPercent = 99.0
+  /// The latency limit for a request during the recovery period, in nanoseconds.
+  static let responseTime: UInt64 = 2_000_000_000
+  /// The maximum response size that `RawHTTPRequest` accepts.
+  static let rawResponseBytes = 1 << 20
+  /// A node that lags by this many nanoseconds must not report itself as ready.
   static let readyLag: UInt64 = 2_000_000_000
-  /// Keys of one large request.
-  static let manyKeys = 100_000
-  /// The longest turn that one request may cause, in seconds: a bound of `quoin_loop_turn_seconds`.
-  static let longestTurn = 0.2
+  /// The number of keys that one request of the `large` nemesis covers.
+  static let largeRequestKeys = 100_000
+  /// The longest event-loop iteration that one request may cause. Must be a bucket bound of
+  /// `quoin_loop_turn_seconds`.
+  static let maxIterationSeconds = 0.2
   /// How often an optimistic transaction is tried before it counts as contended.
-  static let optimisticTries = 5
+  static let optimisticAttempts = 5
 }

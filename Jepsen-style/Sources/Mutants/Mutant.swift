@@ -1,26 +1,26 @@
-/// A bug put in on purpose, as a file of `Jepsen-style/Mutants` describes it: a checker that has
-/// not found it says nothing by finding nothing.
+/// A deliberate bug, defined by a file in `Jepsen-style/Mutants`, that the simulator or a test must
+/// detect.
 public struct Mutant: Hashable, Sendable {
-  /// Lines that are replaced by others.
+  /// A replacement of consecutive source lines.
   public struct Hunk: Hashable, Sendable {
-    /// The file they stand in, relative to the root.
+    /// The source file's path, relative to the package root.
     public let source: String
-    /// Whole lines, as they stand in the source; they occur there once.
+    /// The whole lines to replace, which must occur exactly once in the file.
     public let original: String
     public let replacement: String
   }
 
-  /// The file's name without its ending.
+  /// The mutant's file name without its extension.
   public let name: String
-  /// What the code does with it, in one sentence.
-  public let sentence: String
-  /// The numbers in the list of pitfalls of what it brings back.
+  /// A one-sentence description of the bug.
+  public let summary: String
+  /// The numbers of the documented pitfalls that this mutant reintroduces.
   public let pitfalls: [Int]
-  /// A profile in which it shows soonest; nil: any.
+  /// The fault profile that exposes the bug fastest, or nil for any.
   public let profile: String?
-  /// Voters with which it shows soonest; nil: any number.
+  /// The number of voters that exposes the bug fastest, or nil for any.
   public let nodes: Int?
-  /// The test that kills it, as `Target.Suite/function`; nil: the simulator does.
+  /// The test that kills the mutant, as `Target.Suite/function`. Nil if the simulator kills it.
   public let test: String?
   public let hunks: [Hunk]
 }

@@ -1,18 +1,18 @@
-/// Why mutants cannot be built.
+/// An error in loading, applying or building mutants.
 public enum MutantError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// Not a file, or not text: mend the path.
+  /// The path does not exist or cannot be read as text.
   case unreadable(path: String)
-  /// A mutant's file breaks the format that Mutants/README.md describes: mend that line.
+  /// A mutant file does not follow the format in Mutants/README.md.
   case malformed(mutant: String, line: Int, reason: String)
-  /// The lines to replace are not there, or more than once: bring the mutant up to date.
+  /// The lines to replace are missing or ambiguous, so the mutant needs updating.
   case lines(mutant: String, source: String, first: String, occurrences: Int)
-  /// The lines are not inside one function, and only functions are swapped: choose others.
+  /// The lines to replace are not inside one function. Only function bodies can be mutated.
   case outsideFunction(mutant: String, source: String, first: String)
-  /// A file or folder of the copy cannot be written: free space, or choose another folder.
+  /// A file or directory of the mutated package cannot be written.
   case unwritable(path: String)
   /// The test that a mutant names does not exist.
   case noTest(mutant: String, test: String)
-  /// The copy does not compile: read why.
+  /// The mutated package fails to build, or fails its tests with no mutant enabled.
   case build(log: String)
 
   public var description: String {

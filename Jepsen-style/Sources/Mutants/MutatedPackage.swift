@@ -1,20 +1,20 @@
 import Foundation
 
-/// A copy of the project with mutants in it, none of them active. The number in the environment
-/// variable `MUTANT` enables one when a program of the copy starts.
+/// A copy of the package with mutants compiled in but disabled. The `MUTANT` environment variable
+/// enables one, by number, at process start.
 public struct MutatedPackage: Sendable {
   static let switchModule = "MutantSwitch"
-  /// The program of the copy that runs seeds.
+  /// The name of the executable that runs simulation seeds.
   static let host = "MutantHost"
   static let variable = "MUTANT"
 
-  private let shelf: MutantShelf
-  private let folder: String
+  private let catalog: MutantCatalog
+  private let directory: String
 
-  /// - Parameter folder: where the copy goes; what stands there of an earlier copy is reused.
-  public init(_ shelf: MutantShelf, in folder: String) {
-    self.shelf = shelf
-    self.folder = folder
+  /// - Parameter directory: Where to put the copy. Files from an earlier copy are reused.
+  public init(_ catalog: MutantCatalog, in directory: String) {
+    self.catalog = catalog
+    self.directory = directory
   }
 
   /// Builds the simulator with its mutants.
@@ -23,9 +23,9 @@ public struct MutatedPackage: Sendable {
     try copy(["Sources", "Jepsen-style/Sources"], tested: false)
     try build([
       "QUOIN_EXECUTABLES=\(Self.host)", "swift", "build", "-c", "release", "-debug-info-format",
-      "none", "--product", Self.host, "--package-path", folder,
+      "none", "--product", Self.host, "--package-path", directory,
     ])
-    return "\(folder)/.build/release/\(Self.host)"
+    return "\(directory)/.build/release/\(Self.host)"
   }
 
   /// Builds the tests that mutants name, with those mutants, and checks that they pass without any.
@@ -33,37 +33,39 @@ public struct MutatedPackage: Sendable {
   public func buildTests() throws(MutantError) -> String {
     try copy(
       ["Sources", "Tests", "Jepsen-style/Sources", "Jepsen-style/Tests", "scripts"], tested: true)
-    let tests = Set(shelf.mutants.compactMap(\.test)).sorted()
+    let tests = Set(catalog.mutants.compactMap(\.test)).sorted()
     let targets = Set(tests.map { $0.prefix { $0 != "." } }).sorted().joined(separator: " ")
     try build([
-      "QUOIN_SLOW_TESTS=1", "bash", "\(folder)/scripts/test", "--only", targets,
-      tests.map(TestRun.filter).joined(separator: "|"),
+      "QUOIN_SLOW_TESTS=1", "bash", "\(directory)/scripts/test", "--only", targets,
+      tests.map(MutantTestRunner.filter).joined(separator: "|"),
     ])
-    return "\(folder)/.build/unoptimized/quoinPackageTests.xctest"
+    return "\(directory)/.build/unoptimized/quoinPackageTests.xctest"
   }
 
   private func copy(_ directories: [String], tested: Bool) throws(MutantError) {
     var files: [String: Data] = [:]
-    for path in directories.flatMap({ Self.files(in: $0, below: shelf.root) }) {
-      guard let data = FileManager.default.contents(atPath: "\(shelf.root)/\(path)") else {
-        throw .unreadable(path: "\(shelf.root)/\(path)")
+    for path in directories.flatMap({ Self.files(in: $0, below: catalog.root) }) {
+      guard let data = FileManager.default.contents(atPath: "\(catalog.root)/\(path)") else {
+        throw .unreadable(path: "\(catalog.root)/\(path)")
       }
       files[path] = data
     }
-    let woven = try shelf.wovenSources(tested: tested)
-    for (path, text) in woven { files[path] = Data(text.utf8) }
-    let modules = Set(woven.map { String($0.path.split(separator: "/")[2]) }).sorted()
-    let manifest = try MutantShelf.text(of: "\(shelf.root)/Package.swift")
-    files["Package.swift"] = Data((manifest + Self.manifestEnd(modules, tested: tested)).utf8)
+    let instrumented = try catalog.instrumentedSources(tested: tested)
+    for (path, text) in instrumented { files[path] = Data(text.utf8) }
+    let modules = Set(instrumented.map { String($0.path.split(separator: "/")[2]) }).sorted()
+    let manifest = try MutantCatalog.text(of: "\(catalog.root)/Package.swift")
+    files["Package.swift"] = Data((manifest + Self.manifestSuffix(modules, tested: tested)).utf8)
     files["\(Self.switchModule)/\(Self.switchModule).swift"] = Data(Self.switchSource.utf8)
-    for path in directories.flatMap({ Self.files(in: $0, below: folder) }) where files[path] == nil
-    {
-      guard unlink("\(folder)/\(path)") == 0 else { throw .unwritable(path: "\(folder)/\(path)") }
+    for path in directories.flatMap({ Self.files(in: $0, below: directory) })
+    where files[path] == nil {
+      guard unlink("\(directory)/\(path)") == 0 else {
+        throw .unwritable(path: "\(directory)/\(path)")
+      }
     }
-    for (path, data) in files { try Self.write(data, to: "\(folder)/\(path)") }
+    for (path, data) in files { try Self.write(data, to: "\(directory)/\(path)") }
   }
 
-  /// Regular files, but for hidden ones such as build results.
+  /// Lists regular files recursively, skipping hidden ones such as build output.
   private static func files(in directory: String, below root: String) -> [String] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(root)/\(directory)")) ?? []
     return names.filter { !$0.hasPrefix(".") }.flatMap { name in
@@ -73,7 +75,7 @@ public struct MutatedPackage: Sendable {
     }
   }
 
-  // What is there already stays untouched, so that a second build compiles only what changed.
+  // Unchanged files are not rewritten, which keeps builds incremental.
   private static func write(_ data: Data, to path: String) throws(MutantError) {
     if FileManager.default.contents(atPath: path) == data { return }
     let parent = (path as NSString).deletingLastPathComponent
@@ -86,22 +88,22 @@ public struct MutatedPackage: Sendable {
     }
   }
 
-  private func build(_ words: [String]) throws(MutantError) {
-    let log = "\(folder)/build.log"
-    guard try Self.run(words, log: log) != 0 else { return }
-    let lines = (try? MutantShelf.text(of: log))?.split(separator: "\n") ?? []
+  private func build(_ arguments: [String]) throws(MutantError) {
+    let log = "\(directory)/build.log"
+    guard try Self.run(arguments, log: log) != 0 else { return }
+    let lines = (try? MutantCatalog.text(of: log))?.split(separator: "\n") ?? []
     let errors = lines.filter { $0.contains("error:") || $0.contains("recorded an issue") }
     throw .build(
       log: (errors.isEmpty ? lines.suffix(20)[...] : errors[...]).joined(separator: "\n"))
   }
 
-  /// Runs `env WORDS` to its end, and returns its exit status or signal.
-  static func run(_ words: [String], log: String) throws(MutantError) -> Int32 {
+  /// Runs `env` with the arguments, waits for it, and returns its exit status or signal.
+  static func run(_ arguments: [String], log: String) throws(MutantError) -> Int32 {
     try write(Data(), to: log)
     guard let output = FileHandle(forWritingAtPath: log) else { throw .unwritable(path: log) }
     let process = Process()
     process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-    process.arguments = words
+    process.arguments = arguments
     (process.standardOutput, process.standardError) = (output, output)
     do { try process.run() } catch { throw .build(log: "env cannot be run: \(error)") }
     process.waitUntilExit()
@@ -118,7 +120,7 @@ public struct MutatedPackage: Sendable {
 
   /// Appended to the product's manifest. For the simulator, QUOIN_EXECUTABLES leaves only the
   /// targets that the host needs.
-  private static func manifestEnd(_ modules: [String], tested: Bool) -> String {
+  private static func manifestSuffix(_ modules: [String], tested: Bool) -> String {
     """
 
     for target in package.targets where \(modules).contains(target.name) {

@@ -1,12 +1,11 @@
 public import Histories
 
-/// Accounts between which money moves: `read` returns a map of every account to its balance, and
-/// whatever `transfer` does, the balances of one read sum to the total. Transfers are not looked
-/// at: the invariant is that of the reads.
+/// Checks Jepsen's bank workload: every `read` returns all account balances, which must sum to the
+/// same total. `transfer` operations are not inspected.
 public enum BankChecker {
   public static let functions = ["read", "transfer"]
 
-  /// - Parameter total: what all accounts hold together; nil takes it from the first read.
+  /// - Parameter total: The expected sum of all balances, or nil to use the first read's.
   public static func check(
     _ history: History, total: Int64? = nil
   ) throws(PropertyError) -> PropertyResult {
@@ -24,8 +23,8 @@ public enum BankChecker {
         guard let balance = account.value.integer else {
           throw .unsuitable(operation, reason: "a balance is a whole number")
         }
-        let (result, over) = sum.addingReportingOverflow(balance)
-        if over { return .undecided(reason: "the sum of the balances exceeds 64 bits") }
+        let (result, overflowed) = sum.addingReportingOverflow(balance)
+        if overflowed { return .undecided(reason: "the sum of the balances exceeds 64 bits") }
         sum = result
       }
       let expected = total ?? sum

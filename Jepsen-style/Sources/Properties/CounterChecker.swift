@@ -1,18 +1,18 @@
 public import Histories
 
-/// Counters: `add n` and `read`, which returns the sum. Each read must lie between what was
-/// certainly added before it began and what may have been added before it ended; where nothing is
-/// ever subtracted, it must also not fall below what an earlier read returned.
+/// Checks counters with `add n` and `read` operations. Each read must lie between the sum
+/// definitely added before it began and the sum possibly added before it ended. Without decrements,
+/// reads must also be monotonic.
 ///
-/// An increment that was applied twice, or lost, leaves these bounds as soon as a read follows in
-/// peace. They are necessary, not sufficient: a wrong value inside the bounds is not noticed.
+/// A lost or duplicated increment is detected by the next read with no concurrent additions. A
+/// wrong value within the bounds is not detected.
 public enum CounterChecker {
   public static let functions = ["add", "read"]
 
   public static func check(_ history: History) throws(PropertyError) -> PropertyResult {
     for part in history.operationsByKey() {
       let counter = try CounterHistory(key: part.key, part.operations)
-      do throws(Overflow) {
+      do throws(CounterOverflowError) {
         if let violation = try counter.violation() { return .violated(violation) }
       } catch {
         return .undecided(reason: "the sum of the additions exceeds 64 bits")

@@ -2,25 +2,25 @@ internal import Histories
 
 /// The operations on one counter, in the order of their events.
 struct CounterHistory {
-  // What happens to the counter's bounds, in the order of the events.
-  private enum Moment {
+  // The start or end of a counter operation.
+  private enum TimelineEvent {
     case addBegan(Int64)
     case addEnded(Int64)
     case readBegan(Int)
     case readEnded(Int)
   }
 
-  // Sums of the additions, apart by sign and by whether they certainly happened.
+  // Sums of the additions, split by sign and by whether they definitely took effect.
   private struct Sums {
-    var raisedForSure: Int64 = 0
-    var raisedPerhaps: Int64 = 0
-    var loweredForSure: Int64 = 0
-    var loweredPerhaps: Int64 = 0
+    var definiteIncrease: Int64 = 0
+    var possibleIncrease: Int64 = 0
+    var definiteDecrease: Int64 = 0
+    var possibleDecrease: Int64 = 0
   }
 
   private let key: HistoryValue?
   private let operations: [HistoryOperation]
-  private var moments: [(event: Int, moment: Moment)] = []
+  private var timeline: [(event: Int, moment: TimelineEvent)] = []
   private var values: [Int: Int64] = [:]
   private var onlyGrows = true
 
@@ -35,45 +35,46 @@ struct CounterHistory {
         }
         guard operation.outcome != .failed else { continue }
         onlyGrows = onlyGrows && amount >= 0
-        moments.append((operation.invoked, .addBegan(amount)))
-        if let completed = operation.completed { moments.append((completed, .addEnded(amount))) }
+        timeline.append((operation.invoked, .addBegan(amount)))
+        if let completed = operation.completed { timeline.append((completed, .addEnded(amount))) }
       case "read":
         guard operation.outcome == .ok, let completed = operation.completed else { continue }
         guard let value = operation.result == .null ? 0 : operation.result.integer else {
           throw .unsuitable(operation, reason: "a read of a counter returns a whole number")
         }
         values[index] = value
-        moments.append((operation.invoked, .readBegan(index)))
-        moments.append((completed, .readEnded(index)))
+        timeline.append((operation.invoked, .readBegan(index)))
+        timeline.append((completed, .readEnded(index)))
       default: throw .unsuitable(operation, reason: "a counter knows add and read")
       }
     }
-    moments.sort { $0.event < $1.event }
+    timeline.sort { $0.event < $1.event }
   }
 
-  func violation() throws(Overflow) -> PropertyViolation? {
+  func violation() throws(CounterOverflowError) -> PropertyViolation? {
     var now = Sums()
     var atBegin: [Int: Sums] = [:]
     var highest: (value: Int64, read: Int)?
     var highestAtBegin: [Int: (value: Int64, read: Int)] = [:]
-    for (_, moment) in moments {
-      switch moment {
-      case .addBegan(let amount) where amount > 0: try Self.add(amount, to: &now.raisedPerhaps)
-      case .addBegan(let amount): try Self.add(amount, to: &now.loweredPerhaps)
-      case .addEnded(let amount) where amount > 0: try Self.add(amount, to: &now.raisedForSure)
-      case .addEnded(let amount): try Self.add(amount, to: &now.loweredForSure)
+    for (_, entry) in timeline {
+      switch entry {
+      case .addBegan(let amount) where amount > 0: try Self.add(amount, to: &now.possibleIncrease)
+      case .addBegan(let amount): try Self.add(amount, to: &now.possibleDecrease)
+      case .addEnded(let amount) where amount > 0: try Self.add(amount, to: &now.definiteIncrease)
+      case .addEnded(let amount): try Self.add(amount, to: &now.definiteDecrease)
       case .readBegan(let read):
         atBegin[read] = now
         if onlyGrows { highestAtBegin[read] = highest }
       case .readEnded(let read):
         guard let value = values[read], let begin = atBegin[read] else { continue }
-        var least = begin.raisedForSure
-        var most = now.raisedPerhaps
-        try Self.add(now.loweredPerhaps, to: &least)
-        try Self.add(begin.loweredForSure, to: &most)
-        if value < least || value > most {
+        var lowerBound = begin.definiteIncrease
+        var upperBound = now.possibleIncrease
+        try Self.add(now.possibleDecrease, to: &lowerBound)
+        try Self.add(begin.definiteDecrease, to: &upperBound)
+        if value < lowerBound || value > upperBound {
           return PropertyViolation(
-            key: key, reason: "a read returned \(value), which is not in \(least)…\(most)",
+            key: key,
+            reason: "a read returned \(value), which is not in \(lowerBound)…\(upperBound)",
             operations: [operations[read]])
         }
         if let earlier = highestAtBegin[read], value < earlier.value {
@@ -87,12 +88,12 @@ struct CounterHistory {
     return nil
   }
 
-  private static func add(_ amount: Int64, to sum: inout Int64) throws(Overflow) {
-    let (result, over) = sum.addingReportingOverflow(amount)
-    if over { throw Overflow() }
+  private static func add(_ amount: Int64, to sum: inout Int64) throws(CounterOverflowError) {
+    let (result, overflowed) = sum.addingReportingOverflow(amount)
+    if overflowed { throw CounterOverflowError() }
     sum = result
   }
 }
 
-/// A sum of additions left 64 bits: the check cannot tell.
-struct Overflow: Error {}
+/// The sum of the additions overflowed 64 bits, so the check is undecided.
+struct CounterOverflowError: Error {}

@@ -1,15 +1,15 @@
 public import Histories
 
-/// The answer to "is this recorded history as it should be?".
+/// The result of checking a history against a consistency property.
 public enum HistoryVerdict: Sendable {
-  case holds(Property)
-  /// The report is text of several lines for a person.
-  case violated(Property, report: String)
-  case undecided(Property, reason: String)
-  /// No history, or none of the property asked for.
+  case holds(ConsistencyProperty)
+  /// The property is violated. The report is human-readable, multi-line text.
+  case violated(ConsistencyProperty, report: String)
+  case undecided(ConsistencyProperty, reason: String)
+  /// The input is not a history, or does not fit the requested property.
   case unreadable(reason: String)
 
-  /// For a program: 0 when the property holds, 1 when it does not, 2 when that is not known.
+  /// The process exit code: 0 if the property holds, 1 if it is violated, and 2 if unknown.
   public var exitCode: Int32 {
     switch self {
     case .holds: 0
@@ -30,10 +30,10 @@ extension HistoryVerdict: CustomStringConvertible {
   }
 }
 
-/// Checks the bytes of a recorded history, in any format, against `property`, or against the one
-/// that its functions speak of.
+/// Parses a history in any format and checks it against `property`. If that is nil, it is inferred
+/// from the operations.
 public func check(
-  _ bytes: some Sequence<UInt8>, as property: Property? = nil,
+  _ bytes: some Sequence<UInt8>, as property: ConsistencyProperty? = nil,
   budget: LinearizabilityBudget = .standard
 ) -> HistoryVerdict {
   do throws(HistoryError) {
@@ -43,11 +43,12 @@ public func check(
   }
 }
 
-/// Checks a history against `property`, or against the one that its functions speak of.
+/// Checks a history against `property`. If that is nil, it is inferred from the operations.
 public func check(
-  _ history: History, as property: Property? = nil, budget: LinearizabilityBudget = .standard
+  _ history: History, as property: ConsistencyProperty? = nil,
+  budget: LinearizabilityBudget = .standard
 ) -> HistoryVerdict {
-  let property = property ?? Property(spokenOfBy: history)
+  let property = property ?? ConsistencyProperty(inferredFrom: history)
   do throws(PropertyError) {
     switch property {
     case .register:
@@ -72,7 +73,7 @@ public func check(
 }
 
 extension HistoryVerdict {
-  fileprivate init(_ property: Property, _ result: LinearizabilityResult) {
+  fileprivate init(_ property: ConsistencyProperty, _ result: LinearizabilityResult) {
     switch result {
     case .linearizable: self = .holds(property)
     case .notLinearizable(let witness): self = .violated(property, report: "\(witness)")
@@ -80,7 +81,7 @@ extension HistoryVerdict {
     }
   }
 
-  fileprivate init(_ property: Property, _ result: PropertyResult) {
+  fileprivate init(_ property: ConsistencyProperty, _ result: PropertyResult) {
     switch result {
     case .holds: self = .holds(property)
     case .violated(let violation): self = .violated(property, report: "\(violation)")

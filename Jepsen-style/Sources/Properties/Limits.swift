@@ -1,9 +1,10 @@
-/// What bounds the size of a report whatever the history is.
+/// Limits on the size of violation reports.
 public enum Limits {
-  /// Operations listed in a witness: what a person reads; the history has the rest.
+  /// The maximum number of operations listed in a counterexample, to keep it readable.
   public static let witnessOperations = 24
-  /// States listed in a witness.
+  /// The maximum number of states listed in a counterexample.
   public static let witnessStates = 8
-  /// Anomalies reported of one history: the first ones tell the kind, thousands would hide it.
+  /// The maximum number of anomalies reported per history. The first few are enough to identify the
+  /// problem.
   public static let anomalies = 16
 }

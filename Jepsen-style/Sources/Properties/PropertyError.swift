@@ -1,9 +1,8 @@
 public import Histories
 
-/// Why a checker cannot look at a history at all.
+/// An error that prevents a history from being checked.
 public enum PropertyError: Error, Sendable {
-  /// This operation is none that the property speaks of: choose another property, or repair the
-  /// workload.
+  /// The operation is not valid for this property. Choose another property or fix the workload.
   case unsuitable(HistoryOperation, reason: String)
 }
 

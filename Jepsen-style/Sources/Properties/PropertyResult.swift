@@ -1,19 +1,19 @@
 public import Histories
 
-/// What a checker of sets, counters or banks found.
+/// The result of a set, counter or bank check.
 public enum PropertyResult: Sendable {
   case holds
   case violated(PropertyViolation)
-  /// Never to be taken for either of the others.
+  /// The check was inconclusive. This is neither a pass nor a violation.
   case undecided(reason: String)
 }
 
-/// One proof that a property does not hold.
+/// A counterexample to a consistency property.
 public struct PropertyViolation: Sendable {
-  /// Which object; nil when the history has only one.
+  /// The object's key, or nil if the history has only one object.
   public let key: HistoryValue?
   public let reason: String
-  /// The operations that prove it.
+  /// The operations that demonstrate the violation.
   public let operations: [HistoryOperation]
 }
 
@@ -26,17 +26,17 @@ extension PropertyViolation: CustomStringConvertible {
 }
 
 extension History {
-  /// The operations by their key, in the order in which the keys appear.
+  /// Groups the operations by key, in order of first appearance.
   func operationsByKey() -> [(key: HistoryValue?, operations: [HistoryOperation])] {
-    var places: [HistoryValue?: Int] = [:]
+    var positions: [HistoryValue?: Int] = [:]
     var parts: [(key: HistoryValue?, operations: [HistoryOperation])] = []
     for operation in operations {
-      let place = places[operation.key] ?? parts.count
-      if place == parts.count {
-        places[operation.key] = place
+      let position = positions[operation.key] ?? parts.count
+      if position == parts.count {
+        positions[operation.key] = position
         parts.append((operation.key, []))
       }
-      parts[place].operations.append(operation)
+      parts[position].operations.append(operation)
     }
     return parts
   }

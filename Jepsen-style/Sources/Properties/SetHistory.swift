@@ -1,6 +1,6 @@
 internal import Histories
 
-/// The operations on one set, and the one order that its reads allow.
+/// The operations on one grow-only set, checked against the order that its reads imply.
 struct SetHistory {
   private struct Read {
     let operation: HistoryOperation
@@ -9,15 +9,15 @@ struct SetHistory {
 
   private let key: HistoryValue?
   private var adds: [HistoryOperation] = []
-  private var placeOfAdd: [HistoryValue: Int] = [:]
+  private var addIndexes: [HistoryValue: Int] = [:]
   private var reads: [Read] = []
 
   init(key: HistoryValue?) { self.key = key }
 
-  mutating func take(_ operation: HistoryOperation) throws(PropertyError) {
+  mutating func record(_ operation: HistoryOperation) throws(PropertyError) {
     switch operation.function {
     case "add":
-      guard placeOfAdd.updateValue(adds.count, forKey: operation.argument) == nil else {
+      guard addIndexes.updateValue(adds.count, forKey: operation.argument) == nil else {
         throw .unsuitable(operation, reason: "an element may be added once only")
       }
       adds.append(operation)
@@ -31,8 +31,8 @@ struct SetHistory {
     }
   }
 
-  // Steps of the one possible order: adds at even numbers, the reads that show them at the next odd
-  // one.
+  // Ranks the operations: adds get even steps, and the first reads that contain them get the next
+  // odd step.
   func violation() -> PropertyViolation? {
     let order = reads.indices.sorted {
       (reads[$0].elements.count, $0) < (reads[$1].elements.count, $1)
@@ -42,13 +42,13 @@ struct SetHistory {
     var steps: [(step: Int, operation: HistoryOperation)] = []
     var smaller: Read?
     var step = 1
-    for place in order {
-      let read = reads[place]
+    for position in order {
+      let read = reads[position]
       if let violation = violation(within: read) { return violation }
       let size = smaller?.elements.count ?? 0
       if read.elements.count > size { step += 2 }
       var shared = 0
-      for add in read.elements.compactMap({ placeOfAdd[$0] }) {
+      for add in read.elements.compactMap({ addIndexes[$0] }) {
         if stepOfAdd[add] == unseen { stepOfAdd[add] = step - 1 } else { shared += 1 }
       }
       if shared < size, let smaller {
@@ -62,7 +62,7 @@ struct SetHistory {
       steps.append((step, add))
     }
     steps.sort { ($0.step, $0.operation.invoked) < ($1.step, $1.operation.invoked) }
-    return violationOfTime(steps)
+    return realTimeViolation(steps)
   }
 
   private func violation(within read: Read) -> PropertyViolation? {
@@ -70,7 +70,7 @@ struct SetHistory {
       return violated("a read shows an element twice", [read.operation])
     }
     for element in read.elements {
-      guard let add = placeOfAdd[element] else {
+      guard let add = addIndexes[element] else {
         return violated("a read shows \(element), which nobody added", [read.operation])
       }
       if adds[add].outcome == .failed {
@@ -81,9 +81,8 @@ struct SetHistory {
     return nil
   }
 
-  // What stands at an earlier step must not have begun after something of a later step was
-  // complete.
-  private func violationOfTime(
+  // No operation may begin after an operation at a later step has completed.
+  private func realTimeViolation(
     _ steps: [(step: Int, operation: HistoryOperation)]
   ) -> PropertyViolation? {
     var latest: HistoryOperation?

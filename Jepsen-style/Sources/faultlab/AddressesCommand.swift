@@ -2,7 +2,7 @@ internal import ArgumentParser
 import Glibc
 internal import LiveCluster
 
-/// `faultlab addresses`: trials of service addresses, on a lab's segment.
+/// `faultlab addresses`: runs the service address scenarios in the network lab.
 struct AddressesCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "addresses",
@@ -13,27 +13,29 @@ struct AddressesCommand: AsyncParsableCommand {
       """,
     subcommands: [Kinds.self, Faults.self, Many.self, Conflict.self, Service.self])
 
-  struct Setup: ParsableArguments {
-    @OptionGroup var place: LabCommand.Place
+  struct LabSetupOptions: ParsableArguments {
+    @OptionGroup var location: LabCommand.LabDirectoryOptions
     @Option(help: "lan or lan-fast.") var profile = "lan-fast"
 
-    func run(watching count: Int, _ trial: (AddressLab) async throws -> Void) async throws {
-      guard let plan = LabPlan(hosts: 5, profile: profile) else {
-        throw ValidationError("--profile takes \(LabPlan.profiles.joined(separator: " or "))")
+    func run(watching count: Int, _ scenario: (AddressLab) async throws -> Void) async throws {
+      guard let plan = LabTopology(hosts: 5, profile: profile) else {
+        throw ValidationError("--profile takes \(LabTopology.profiles.joined(separator: " or "))")
       }
       do {
-        let folder = try place.folder()
-        let lab = Lab(plan, in: folder, try Programs.find())
-        try await lab.enterNew()
-        let addresses = try await AddressLab(lab, watched: count, tell: tell)
-        try await trial(addresses)
-        try await addresses.end()
-        try Lab.down(in: folder)
-      } catch let broken as BrokenPromise {
-        tell("FAILED: \(broken)\nThe logs are in \(place.data); scripts/lab down removes the lab.")
+        let directory = try location.directory()
+        let lab = NetworkLab(plan, in: directory, try ExecutablePaths.find())
+        try await lab.recreateAndEnter()
+        let addresses = try await AddressLab(lab, watched: count, emit: printLine)
+        try await scenario(addresses)
+        try await addresses.stop()
+        try NetworkLab.down(in: directory)
+      } catch let violation as AddressGuaranteeError {
+        printLine(
+          "FAILED: \(violation)\nThe logs are in \(location.data); scripts/lab down removes the lab."
+        )
         throw ExitCode(1)
       } catch {
-        tell("harness failure: \(error)")
+        printLine("harness failure: \(error)")
         throw ExitCode(2)
       }
     }
@@ -43,12 +45,12 @@ struct AddressesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Sets up each kind of cluster step by step, and makes it fail.")
 
-    @Option(help: "May be repeated.") var kind = ClusterKind.allCases
-    @OptionGroup var setup: Setup
+    @Option(help: "May be repeated.") var kind = DeploymentPattern.allCases
+    @OptionGroup var setup: LabSetupOptions
 
     func run() async throws {
-      try await setup.run(watching: ClusterKindTrial.watched) { lab in
-        for kind in kind { try await ClusterKindTrial(lab).run(kind) }
+      try await setup.run(watching: DeploymentScenario.watchedAddressCount) { lab in
+        for kind in kind { try await DeploymentScenario(lab).run(kind) }
       }
     }
   }
@@ -61,16 +63,16 @@ struct AddressesCommand: AsyncParsableCommand {
     @Option(help: "Of each kind.", transform: positive) var rounds = 10
     @Option(help: "For victims and moments.") var seed = UInt64.random(in: 1...999_999)
     @Flag(help: "Fail, too, when gaps are longer than promised.") var strict = false
-    @OptionGroup var setup: Setup
+    @OptionGroup var setup: LabSetupOptions
 
     func run() async throws {
       var missed: [String] = []
-      try await setup.run(watching: AddressFaultTrial.watched) { lab in
-        var trial = try await AddressFaultTrial(lab, seed: seed)
-        tell("Seed \(seed).\n" + AddressFaultTrial.heading)
-        for kind in kind { missed += try await trial.run(kind, rounds: rounds) }
+      try await setup.run(watching: AddressFaultScenario.watchedAddressCount) { lab in
+        var scenario = try await AddressFaultScenario(lab, seed: seed)
+        printLine("Seed \(seed).\n" + AddressFaultScenario.heading)
+        for kind in kind { missed += try await scenario.run(kind, rounds: rounds) }
       }
-      for line in missed { tell("worse than promised: \(line)") }
+      for line in missed { printLine("worse than promised: \(line)") }
       if strict, !missed.isEmpty { throw ExitCode(1) }
     }
   }
@@ -80,11 +82,11 @@ struct AddressesCommand: AsyncParsableCommand {
       abstract: "Kills a node that holds a fifth of 100 addresses.")
 
     @Option(help: "How often.", transform: positive) var rounds = 5
-    @OptionGroup var setup: Setup
+    @OptionGroup var setup: LabSetupOptions
 
     func run() async throws {
-      try await setup.run(watching: ManyAddressesTrial.watched) {
-        try await ManyAddressesTrial($0).run(rounds: rounds)
+      try await setup.run(watching: ManyAddressesScenario.watchedAddressCount) {
+        try await ManyAddressesScenario($0).run(rounds: rounds)
       }
     }
   }
@@ -94,23 +96,23 @@ struct AddressesCommand: AsyncParsableCommand {
       abstract: "Adds the address of a live host, with all processors busy.")
 
     @Option(help: "For how long.", transform: positive) var seconds = 600
-    @OptionGroup var setup: Setup
+    @OptionGroup var setup: LabSetupOptions
 
     func run() async throws {
-      try await setup.run(watching: AddressConflictTrial.watched) {
-        try await AddressConflictTrial($0).run(for: .seconds(seconds))
+      try await setup.run(watching: AddressConflictScenario.watchedAddressCount) {
+        try await AddressConflictScenario($0).run(for: .seconds(seconds))
       }
     }
   }
 
-  /// What the trials start on each host.
+  /// The hidden subcommand that runs the HTTP server on each lab host.
   struct Service: AsyncParsableCommand {
     static let configuration = CommandConfiguration(shouldDisplay: false)
 
     @Argument var host: Int
     @Argument var folder: String
 
-    func run() async throws { try await LabService(host: host, folder: folder).run() }
+    func run() async throws { try await LabHTTPServer(host: host, directory: folder).run() }
   }
 
   private static func positive(_ text: String) throws -> Int {
@@ -119,5 +121,5 @@ struct AddressesCommand: AsyncParsableCommand {
   }
 }
 
-extension ClusterKind: ExpressibleByArgument {}
+extension DeploymentPattern: ExpressibleByArgument {}
 extension AddressFaultKind: ExpressibleByArgument {}

@@ -2,7 +2,7 @@ public import ArgumentParser
 import Foundation
 public import Properties
 
-/// `faultlab check`: a recorded history against the property it speaks of.
+/// `faultlab check`: checks a recorded history against a consistency property.
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "check",
@@ -12,8 +12,9 @@ struct CheckCommand: ParsableCommand {
   @Argument(help: "The file.")
   var file: String
 
-  @Option(help: "Properties: \(Property.allCases.map(\.rawValue).joined(separator: ", ")).")
-  var property: Property?
+  @Option(
+    help: "Properties: \(ConsistencyProperty.allCases.map(\.rawValue).joined(separator: ", ")).")
+  var property: ConsistencyProperty?
 
   func run() throws {
     guard let bytes = FileManager.default.contents(atPath: file) else {
@@ -26,4 +27,4 @@ struct CheckCommand: ParsableCommand {
   }
 }
 
-extension Property: ExpressibleByArgument {}
+extension ConsistencyProperty: ExpressibleByArgument {}

@@ -2,7 +2,7 @@ internal import ArgumentParser
 import Glibc
 internal import LiveCluster
 
-/// `faultlab clients`: clients that stay connected, until each has learned that it is over.
+/// `faultlab clients`: keeps connections open and reports when each is closed.
 struct ClientsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "clients",
@@ -21,13 +21,13 @@ struct ClientsCommand: ParsableCommand {
     guard parts.count == 2, let port = UInt16(parts[1]), idle >= 0, writing >= 0 else {
       throw ValidationError("write an IPv4 address and a port, as in 10.77.0.100:7379")
     }
-    var clients = try OpenClients(
+    var clients = try LongLivedClients(
       host: String(parts[0]), port: port, idle: idle, writing: writing)
-    tell("connected\n")
-    while !clients.isOver { tell(clients.turn().map(\.line).joined()) }
+    writeOutput("connected\n")
+    while !clients.allDisconnected { writeOutput(clients.step().map(\.line).joined()) }
   }
 
-  private func tell(_ text: String) {
+  private func writeOutput(_ text: String) {
     let bytes = Array(text.utf8)
     if !bytes.isEmpty { _ = write(1, bytes, bytes.count) }
   }

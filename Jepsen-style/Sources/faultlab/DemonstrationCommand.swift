@@ -1,7 +1,7 @@
 internal import ArgumentParser
 internal import LiveCluster
 
-/// `faultlab demonstration`: failover for people who watch, beside keepalived.
+/// `faultlab demonstration`: shows VIP failover and compares it with keepalived.
 struct DemonstrationCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "demonstration",
@@ -11,16 +11,16 @@ struct DemonstrationCommand: AsyncParsableCommand {
   @Option(help: "lan or lan-fast.") var profile = "lan"
   @Option(name: .customLong("out"), help: "The folder of what was measured.")
   var folder = "demonstration"
-  @OptionGroup var place: LabCommand.Place
+  @OptionGroup var location: LabCommand.LabDirectoryOptions
 
   func run() async throws {
-    guard let plan = LabPlan(hosts: 3, profile: profile) else {
-      throw ValidationError("--profile takes \(LabPlan.profiles.joined(separator: " or "))")
+    guard let plan = LabTopology(hosts: 3, profile: profile) else {
+      throw ValidationError("--profile takes \(LabTopology.profiles.joined(separator: " or "))")
     }
-    let lab = Lab(plan, in: try place.folder(), try Programs.find())
+    let lab = NetworkLab(plan, in: try location.directory(), try ExecutablePaths.find())
     try lab.up()
-    try await LabAttendance(lab).serves()
-    try lab.becomeClient()
-    guard try await Demonstration(lab, report: folder).run() else { throw ExitCode(1) }
+    try await LabReadinessCheck(lab).waitUntilReady()
+    try lab.enterClientNamespace()
+    guard try await FailoverDemo(lab, report: folder).run() else { throw ExitCode(1) }
   }
 }

@@ -1,7 +1,7 @@
 public import ArgumentParser
 import SmallWorlds
 
-/// `faultlab explore`: small worlds, all of them.
+/// `faultlab explore`: exhaustively checks the network graphs and event orders of small clusters.
 struct ExploreCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "explore",
@@ -25,51 +25,55 @@ struct ExploreCommand: ParsableCommand {
   var states = 8_000_000
 
   @Option(help: "Where the search begins: born, led, contested, unfinished; all without it.")
-  var opening: Opening?
+  var opening: InitialClusterState?
 
   @Option(help: "A bug to put in, to see the search find it.")
-  var plant: Plant?
+  var plant: InjectedBug?
 
   func validate() throws {
     guard depth > 0, states > 0 else { throw ValidationError("--depth and --states are positive") }
   }
 
   func run() throws {
-    var isSound = true
+    var passed = true
     if interleavings || !graphs {
-      for opening in opening.map({ [$0] }) ?? Opening.allCases {
-        isSound = explore(opening) && isSound
+      for opening in opening.map({ [$0] }) ?? InitialClusterState.allCases {
+        passed = explore(opening) && passed
       }
     }
-    if graphs || !interleavings { isSound = survey() && isSound }
-    if !isSound { throw ExitCode(1) }
+    if graphs || !interleavings { passed = survey() && passed }
+    if !passed { throw ExitCode(1) }
   }
 
-  private func explore(_ opening: Opening) -> Bool {
-    var bounds = Bounds()
+  private func explore(_ opening: InitialClusterState) -> Bool {
+    var bounds = SearchBounds()
     bounds.depth = depth
     bounds.states = states
-    var exploration = Exploration(opening, bounds, plant: plant)
-    let report = exploration.run { so in
-      print("\(opening) depth \(so.depth): \(so.layers.last ?? 0) new states")
+    var exploration = ModelChecker(opening, bounds, plant: plant)
+    let report = exploration.run { progress in
+      print("\(opening) depth \(progress.depth): \(progress.layers.last ?? 0) new states")
     }
     print(
       "\(opening): \(report.states) states of the world, \(report.machines) of a node, "
         + "\(report.actions) actions, depth \(report.depth)"
         + (report.isExhausted ? ", nothing left" : ""))
-    guard let broken = report.broken else { return true }
+    guard let violation = report.broken else { return true }
     for line in report.trace { print("  \(line)") }
-    print("  \(broken)")
+    print("  \(violation)")
     return false
   }
 
   private func survey() -> Bool {
-    var total = GraphSurvey()
-    for links in GraphSurvey.connectedMajorities(5) {
-      for opening in GraphTrial.Opening.all(5) { total.add(GraphTrial(links, opening)) }
+    var total = ConnectivityTrialSummary()
+    for links in ConnectivityTrialSummary.connectedMajorities(5) {
+      for opening in ConnectivityTrial.InitialState.all(5) {
+        total.add(ConnectivityTrial(links, opening))
+      }
     }
-    for links in GraphSurvey.oneWayCuts(5) {
-      for opening in GraphTrial.Opening.all(5) { total.add(GraphTrial(links, opening)) }
+    for links in ConnectivityTrialSummary.oneWayCuts(5) {
+      for opening in ConnectivityTrial.InitialState.all(5) {
+        total.add(ConnectivityTrial(links, opening))
+      }
     }
     print(
       """
@@ -82,5 +86,5 @@ struct ExploreCommand: ParsableCommand {
   }
 }
 
-extension Opening: ExpressibleByArgument {}
-extension Plant: ExpressibleByArgument {}
+extension InitialClusterState: ExpressibleByArgument {}
+extension InjectedBug: ExpressibleByArgument {}

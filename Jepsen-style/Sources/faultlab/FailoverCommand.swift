@@ -1,7 +1,8 @@
 internal import ArgumentParser
 internal import LiveCluster
 
-/// `faultlab failover`: faults at the holder of the virtual address, on a lab's segment.
+/// `faultlab failover`: injects faults on the VIP holder in the network lab and measures the
+/// downtime.
 struct FailoverCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "failover",
@@ -30,13 +31,13 @@ struct FailoverCommand: AsyncParsableCommand {
   @Flag(help: "Fail, too, when gaps are longer than promised.") var strict = false
   @Flag(help: "With guards that break their promise: must find two holders, and fail.")
   var negativeControl = false
-  @OptionGroup var place: LabCommand.Place
+  @OptionGroup var location: LabCommand.LabDirectoryOptions
 
   private func kinds() throws -> [FailoverKind] {
     if kind == "all" { return FailoverKind.allCases }
-    return try kind.split(separator: ",").map { word in
-      guard let kind = FailoverKind(rawValue: String(word)) else {
-        throw ValidationError("no kind of failover is called \(word)")
+    return try kind.split(separator: ",").map { name in
+      guard let kind = FailoverKind(rawValue: String(name)) else {
+        throw ValidationError("no kind of failover is called \(name)")
       }
       return kind
     }
@@ -48,37 +49,37 @@ struct FailoverCommand: AsyncParsableCommand {
       throw ValidationError("--clients takes 0 to 10000")
     }
     guard rounds ?? 1 > 0 else { throw ValidationError("--rounds takes 1 or more") }
-    guard LabPlan.profiles.contains(profile) else {
-      throw ValidationError("--profile takes \(LabPlan.profiles.joined(separator: " or "))")
+    guard LabTopology.profiles.contains(profile) else {
+      throw ValidationError("--profile takes \(LabTopology.profiles.joined(separator: " or "))")
     }
   }
 
   func run() async throws {
     do {
-      let verdict = try await play()
-      for line in verdict.table(profile) { tell(line) }
-      let slow = verdict.slow(profile).map(\.rawValue).joined(separator: ", ")
-      if !slow.isEmpty { tell("longer than promised: \(slow)") }
+      let verdict = try await runRounds()
+      for line in verdict.table(profile) { printLine(line) }
+      let slow = verdict.slowKinds(profile).map(\.rawValue).joined(separator: ", ")
+      if !slow.isEmpty { printLine("longer than promised: \(slow)") }
       guard verdict.isSafe, !strict || slow.isEmpty else { throw ExitCode(1) }
     } catch let code as ExitCode {
       throw code
     } catch {
-      tell("harness failure: \(error)")
+      printLine("harness failure: \(error)")
       throw ExitCode(2)
     }
   }
 
-  private func play() async throws -> FailoverVerdict {
-    let made = LabPlan(hosts: 3, profile: profile, isNegativeControl: negativeControl)
-    guard let plan = made else { throw LiveFailure("no such lab") }
-    let lab = Lab(plan, in: try place.folder(), try Programs.find())
+  private func runRounds() async throws -> FailoverReport {
+    let made = LabTopology(hosts: 3, profile: profile, isNegativeControl: negativeControl)
+    guard let plan = made else { throw HarnessError("no such lab") }
+    let lab = NetworkLab(plan, in: try location.directory(), try ExecutablePaths.find())
     try lab.up()
-    try await LabAttendance(lab).serves()
-    try lab.becomeClient()
+    try await LabReadinessCheck(lab).waitUntilReady()
+    try lab.enterClientNamespace()
     let run = try FailoverRun(
       lab, report: folder, seed: seed ?? .random(in: 1...999_999), clients: clients,
-      tell: tell)
+      emit: printLine)
     for kind in try kinds() { try await run.run(kind, rounds: rounds ?? kind.soakRounds) }
-    return try await run.end()
+    return try await run.finish()
   }
 }

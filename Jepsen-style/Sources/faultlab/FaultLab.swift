@@ -15,8 +15,8 @@ struct FaultLab: AsyncParsableCommand {
     ])
 }
 
-/// Prints a line at once, also into a pipe: trials take long.
-func tell(_ line: String) {
+/// Prints a line and flushes it, so that a long run shows progress through a pipe.
+func printLine(_ line: String) {
   print(line)
   fflush(nil)
 }

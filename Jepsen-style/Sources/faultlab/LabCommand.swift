@@ -2,21 +2,23 @@ internal import ArgumentParser
 import Glibc
 internal import LiveCluster
 
-/// `faultlab lab`: a cluster on a real segment of this machine.
+/// `faultlab lab`: manages a cluster in network namespaces on this machine.
 struct LabCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "lab",
     abstract: "A segment of network namespaces with a node and its guard in every host.",
     subcommands: [Up.self, Down.self, Restart.self, Status.self])
 
-  struct Place: ParsableArguments {
+  struct LabDirectoryOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Where the lab keeps disks and logs.", valueName: "dir"))
     var data = "var/lab"
 
-    func folder() throws -> String {
-      if let obstacle = Lab.obstacle { throw LiveFailure(obstacle) }
+    func directory() throws -> String {
+      if let unavailableReason = NetworkLab.unavailableReason {
+        throw HarnessError(unavailableReason)
+      }
       if data.hasPrefix("/") { return data }
-      guard let working = getcwd(nil, 0) else { throw LiveFailure("no working directory") }
+      guard let working = getcwd(nil, 0) else { throw HarnessError("no working directory") }
       defer { free(working) }
       return String(cString: working) + "/" + data
     }
@@ -26,22 +28,22 @@ struct LabCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Lays out the segment, starts the cluster, returns when it serves.")
 
-    @OptionGroup var place: Place
+    @OptionGroup var location: LabDirectoryOptions
     @Option(help: "Hosts, 1 to 9; node K runs in quoin-hK.") var nodes = 3
     @Option(help: "lan or lan-fast.") var profile = "lan"
     @Flag(help: "Without the virtual address: a cluster of nodes only.") var withoutAddress = false
 
     func run() async throws {
-      guard let plan = LabPlan(hosts: nodes, profile: profile, hasAddress: !withoutAddress) else {
+      guard let plan = LabTopology(hosts: nodes, profile: profile, hasVIP: !withoutAddress) else {
         throw ValidationError("--nodes takes 1 to 9, --profile lan or lan-fast")
       }
-      let lab = Lab(plan, in: try place.folder(), try Programs.find())
+      let lab = NetworkLab(plan, in: try location.directory(), try ExecutablePaths.find())
       try lab.up()
-      try await LabAttendance(lab).serves()
+      try await LabReadinessCheck(lab).waitUntilReady()
       print(
         """
-        \(nodes) nodes serve at \(plan.door); ask from the client:
-          ip netns exec \(LabPlan.client) kvctl --endpoints \(plan.door) status
+        \(nodes) nodes serve at \(plan.endpoint); ask from the client:
+          ip netns exec \(LabTopology.client) kvctl --endpoints \(plan.endpoint) status
         """)
     }
   }
@@ -50,20 +52,20 @@ struct LabCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Takes everything of a lab away, also of one that crashed.")
 
-    @OptionGroup var place: Place
+    @OptionGroup var location: LabDirectoryOptions
 
-    func run() async throws { try Lab.down(in: place.folder()) }
+    func run() async throws { try NetworkLab.down(in: location.directory()) }
   }
 
   struct Restart: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Starts guard and node of a host again.")
 
-    @OptionGroup var place: Place
+    @OptionGroup var location: LabDirectoryOptions
     @Argument(help: "The host: h1, h2, …") var host: String
 
     func run() async throws {
-      let lab = try LabCommand.standing(place)
+      let lab = try LabCommand.existingLab(location)
       guard let number = Int(host.drop { $0 == "h" }), lab.plan.hosts.contains(number) else {
         throw ValidationError("no host \(host): the lab has h1 to h\(lab.plan.hosts.count)")
       }
@@ -74,23 +76,24 @@ struct LabCommand: AsyncParsableCommand {
   struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(abstract: "Shows what runs.")
 
-    @OptionGroup var place: Place
+    @OptionGroup var location: LabDirectoryOptions
 
     func run() async throws {
-      let lab = try LabCommand.standing(place)
+      let lab = try LabCommand.existingLab(location)
       for host in lab.plan.hosts {
-        let parts = [lab.guardian(host), lab.node(host)].map { process in
+        let parts = [lab.vipguard(host), lab.node(host)].map { process in
           "\(process.name) \(process.pid.map { "\($0)" } ?? "down")"
             + (process.kernelState == "T" ? " (stopped)" : "")
         }
-        print("\(LabPlan.host(host))  \(parts.joined(separator: "  "))")
+        print("\(LabTopology.host(host))  \(parts.joined(separator: "  "))")
       }
     }
   }
 
-  private static func standing(_ place: Place) throws -> Lab {
-    guard let lab = Lab.standing(in: try place.folder(), try Programs.find()) else {
-      throw LiveFailure("no lab is up: scripts/lab up")
+  private static func existingLab(_ location: LabDirectoryOptions) throws -> NetworkLab {
+    guard let lab = NetworkLab.existing(in: try location.directory(), try ExecutablePaths.find())
+    else {
+      throw HarnessError("no lab is up: scripts/lab up")
     }
     return lab
   }

@@ -2,7 +2,7 @@ internal import ArgumentParser
 import Glibc
 internal import LiveCluster
 
-/// `faultlab live`: real processes, real clients, real faults.
+/// `faultlab live`: injects faults into a cluster of real processes under client load.
 struct LiveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "live",
@@ -12,12 +12,12 @@ struct LiveCommand: AsyncParsableCommand {
       harness failed. Jepsen-style/Outcomes.md says what each of these means.
       """)
 
-  @Option(help: "One or several of \(WorkloadKind.words), separated by commas, or all.")
+  @Option(help: "One or several of \(WorkloadKind.allNames), separated by commas, or all.")
   var workload = "register"
 
   @Option(
     help: """
-      One or several of \(NemesisKind.words), or all that this machine can do; or rot, a scenario \
+      One or several of \(NemesisKind.allNames), or all that this machine can do; or rot, a scenario \
       of its own: bits flip in log and snapshot of a minority, then of all nodes in turn, and the \
       time to repair is measured.
       """)
@@ -33,7 +33,7 @@ struct LiveCommand: AsyncParsableCommand {
   var seed: UInt64?
 
   @Option(help: "proxy needs no privilege; netns needs root, ip and nft.")
-  var network: LiveOptions.NetworkKind = .proxy
+  var network: FaultTestOptions.NetworkKind = .proxy
 
   @Option(name: .customLong("out"), help: "The folder of the reports.")
   var folder = "live-report"
@@ -64,45 +64,47 @@ struct LiveCommand: AsyncParsableCommand {
 
   func run() async throws {
     do {
-      if network == .netns || needsMounts { try PrivateWorld.enter(network: network == .netns) }
-      guard nemesis != "rot" else { return try await rot() }
-      let plan = try LivePlan(
+      if network == .netns || needsMounts { try NamespaceSandbox.enter(network: network == .netns) }
+      guard nemesis != "rot" else { return try await runCorruptionTest() }
+      let plan = try FaultTestPlan(
         workloads: workload, nemeses: nemesis, matrix: matrix, seconds: seconds, nodes: nodes,
-        seed: seed ?? .random(in: 1...999_999), network: network, folder: folder,
+        seed: seed ?? .random(in: 1...999_999), network: network, directory: folder,
         otherKvnode: otherKvnode, isInsecure: insecure)
-      throw ExitCode(try await plan.run { Self.tell($0) }.rawValue)
+      throw ExitCode(try await plan.run { Self.printLine($0) }.rawValue)
     } catch let code as ExitCode {
       throw code
     } catch {
-      Self.tell("harness failure: \(error)")
-      throw ExitCode(LiveVerdict.Conclusion.harnessFailure.rawValue)
+      Self.printLine("harness failure: \(error)")
+      throw ExitCode(FaultTestResult.Status.harnessFailure.rawValue)
     }
   }
 
-  // A small file system for each node is mounted where nobody else sees it.
+  // The full-disk fault mounts a tmpfs per node, which needs a private mount namespace.
   private var needsMounts: Bool {
     nemesis.split(separator: ",").contains { $0 == "all" || $0 == NemesisKind.fullDisk.rawValue }
   }
 
-  private func rot() async throws {
-    let options = LiveOptions(
+  private func runCorruptionTest() async throws {
+    let options = FaultTestOptions(
       workload: .register, nemeses: [], seconds: seconds, nodes: nodes,
-      seed: seed ?? .random(in: 1...999_999), network: .proxy, folder: folder)
-    let conclusion = try await RotRun.run(options, megabytes: megabytes, snapshot: snapshot) {
-      Self.tell($0)
+      seed: seed ?? .random(in: 1...999_999), network: .proxy, directory: folder)
+    let conclusion = try await CorruptionRepairTest.run(
+      options, megabytes: megabytes, snapshot: snapshot
+    ) {
+      Self.printLine($0)
     }
     throw ExitCode(conclusion.rawValue)
   }
 
-  // At once, also into a pipe: a run takes long.
-  private static func tell(_ line: String) {
+  // Flushes each line, so that a long run shows progress through a pipe.
+  private static func printLine(_ line: String) {
     print(line)
     fflush(nil)
   }
 }
 
-extension LiveOptions.NetworkKind: ExpressibleByArgument {}
+extension FaultTestOptions.NetworkKind: ExpressibleByArgument {}
 
 extension CaseIterable where Self: RawRepresentable, RawValue == String {
-  fileprivate static var words: String { allCases.map(\.rawValue).joined(separator: ", ") }
+  fileprivate static var allNames: String { allCases.map(\.rawValue).joined(separator: ", ") }
 }

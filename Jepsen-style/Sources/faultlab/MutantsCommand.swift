@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import Mutants
 
-/// `faultlab mutants`: bugs put in on purpose, and which checker finds each.
+/// `faultlab mutants`: runs the mutation tests and reports which check kills each mutant.
 struct MutantsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "mutants",
@@ -26,79 +26,81 @@ struct MutantsCommand: ParsableCommand {
   var folder = ".build-mutants"
 
   func run() throws {
-    let shelf = try MutantShelf(root: root)
-    let known = shelf.mutants.map(\.name)
+    let catalog = try MutantCatalog(root: root)
+    let known = catalog.mutants.map(\.name)
     for name in names where !known.contains(name) { throw ValidationError("no mutant \(name)") }
-    let begun = ContinuousClock.now
-    let chosen = zip(1..., shelf.mutants).filter { names.isEmpty || names.contains($1.name) }
-    var summary = HuntSummary()
-    try simulate(chosen.filter { $1.test == nil }, shelf, &summary)
-    try test(chosen.filter { $1.test != nil }, shelf, &summary)
-    print("\(summary), in \(begun.duration(to: .now).components.seconds) s")
-    if !summary.isComplete { throw ExitCode(1) }
+    let startTime = ContinuousClock.now
+    let chosen = zip(1..., catalog.mutants).filter { names.isEmpty || names.contains($1.name) }
+    var summary = MutationTestSummary()
+    try simulate(chosen.filter { $1.test == nil }, catalog, &summary)
+    try test(chosen.filter { $1.test != nil }, catalog, &summary)
+    print("\(summary), in \(startTime.duration(to: .now).components.seconds) s")
+    if !summary.allKilled { throw ExitCode(1) }
   }
 
   private func simulate(
-    _ mutants: [(Int, Mutant)], _ shelf: MutantShelf, _ summary: inout HuntSummary
+    _ mutants: [(Int, Mutant)], _ catalog: MutantCatalog, _ summary: inout MutationTestSummary
   ) throws {
     guard !mutants.isEmpty else { return }
-    let program = try MutatedPackage(shelf, in: folder).buildSimulator()
-    var control = HuntingParty(program: program, [(0, nil)], seeds: min(seeds, Self.cleanSeeds))
-    if let hunt = try control.next(), hunt.ending.isKill {
-      print("the product itself fails: \(hunt.replay)    # \(hunt.ending.text)")
+    let program = try MutatedPackage(catalog, in: folder).buildSimulator()
+    var control = MutantSimulationRunner(
+      program: program, [(0, nil)], seeds: min(seeds, Self.cleanSeeds))
+    if let result = try control.next(), result.outcome.isKill {
+      print("the product itself fails: \(result.replay)    # \(result.outcome.text)")
       throw ExitCode(1)
     }
-    var party = HuntingParty(program: program, mutants.map { ($0, $1) }, seeds: seeds)
-    while let hunt = try party.next() { summary.report(hunt, shelf) }
+    var runner = MutantSimulationRunner(program: program, mutants.map { ($0, $1) }, seeds: seeds)
+    while let result = try runner.next() { summary.report(result, catalog) }
   }
 
   private func test(
-    _ mutants: [(Int, Mutant)], _ shelf: MutantShelf, _ summary: inout HuntSummary
+    _ mutants: [(Int, Mutant)], _ catalog: MutantCatalog, _ summary: inout MutationTestSummary
   ) throws {
     guard !mutants.isEmpty else { return }
-    let run = TestRun(bundle: try MutatedPackage(shelf, in: folder + "/tested").buildTests())
-    for (number, mutant) in mutants { summary.report(try run.hunt(mutant, number: number), shelf) }
+    let run = MutantTestRunner(
+      bundle: try MutatedPackage(catalog, in: folder + "/tested").buildTests())
+    for (number, mutant) in mutants { summary.report(try run.run(mutant, number: number), catalog) }
   }
 
-  // Enough to tell a harness that is broken itself.
+  // Seeds for the unmutated control run: enough to detect a broken harness.
   private static let cleanSeeds = 48
 }
 
-/// What all hunts together say.
-struct HuntSummary: CustomStringConvertible {
-  private var hunts: [Hunt] = []
+/// The aggregated results of all mutants.
+struct MutationTestSummary: CustomStringConvertible {
+  private var results: [MutationTestResult] = []
 
-  var isComplete: Bool { hunts.allSatisfy(\.ending.isKill) }
+  var allKilled: Bool { results.allSatisfy(\.outcome.isKill) }
 
-  /// Prints its line of the table at once, so that it can be read while the next hunt goes on.
-  mutating func report(_ hunt: Hunt, _ shelf: MutantShelf) {
-    hunts.append(hunt)
-    let mutant = shelf.mutants.first { $0.name == hunt.name }
+  /// Records a result and prints its table row immediately.
+  mutating func report(_ result: MutationTestResult, _ catalog: MutantCatalog) {
+    results.append(result)
+    let mutant = catalog.mutants.first { $0.name == result.name }
     let pitfalls = mutant?.pitfalls.map(String.init).joined(separator: ",") ?? ""
-    let name = hunt.name.padding(toLength: 40, withPad: " ", startingAt: 0)
+    let name = result.name.padding(toLength: 40, withPad: " ", startingAt: 0)
     let numbers = pitfalls.padding(toLength: 9, withPad: " ", startingAt: 0)
-    let seeds = String(repeating: " ", count: max(0, 4 - String(hunt.seeds).count))
+    let seeds = String(repeating: " ", count: max(0, 4 - String(result.seeds).count))
     print(
-      "\(name) \(numbers)\(seeds)\(hunt.seeds)  \(hunt.ending.text)"
-        + (hunt.ending.isKill ? "  (\(hunt.replay))" : ""))
+      "\(name) \(numbers)\(seeds)\(result.seeds)  \(result.outcome.text)"
+        + (result.outcome.isKill ? "  (\(result.replay))" : ""))
     fflush(nil)
   }
 
   var description: String {
-    let killed = hunts.filter(\.ending.isKill).map(\.seeds).sorted()
-    guard !killed.isEmpty else { return "killed 0 of \(hunts.count)" }
-    let soon = killed.filter { $0 <= 1000 }.count
+    let killed = results.filter(\.outcome.isKill).map(\.seeds).sorted()
+    guard !killed.isEmpty else { return "killed 0 of \(results.count)" }
+    let killedEarly = killed.filter { $0 <= 1000 }.count
     return """
-      killed \(killed.count) of \(hunts.count), \(soon) of them within 1,000 seeds; median \
+      killed \(killed.count) of \(results.count), \(killedEarly) of them within 1,000 seeds; median \
       \(killed[killed.count / 2]), most \(killed.last ?? 0) seeds
       """
   }
 }
 
-extension Hunt.Ending {
+extension MutationTestResult.Outcome {
   fileprivate var text: String {
     switch self {
-    case .broken(let what): what
+    case .detected(let violation): violation
     case .trapped(let signal): "the product's own check (signal \(signal))"
     case .hung: "a run does not end"
     case .survived: "SURVIVED"

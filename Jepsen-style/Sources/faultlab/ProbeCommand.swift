@@ -2,7 +2,7 @@ internal import ArgumentParser
 import Glibc
 internal import LiveCluster
 
-/// `faultlab probe`: the open-loop prober by itself, until it is ended.
+/// `faultlab probe`: runs the open-loop write prober until it is killed.
 struct ProbeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "probe",
@@ -17,10 +17,10 @@ struct ProbeCommand: ParsableCommand {
   func run() throws {
     let parts = target.split(separator: ":")
     guard parts.count == 2, let port = UInt16(parts[1]),
-      var prober = Prober(host: String(parts[0]), port: port)
+      var prober = WriteProber(host: String(parts[0]), port: port)
     else { throw ValidationError("write an IPv4 address and a port, as in 10.77.0.100:7379") }
     while true {
-      let lines = Array(prober.turn().map(\.line).joined().utf8)
+      let lines = Array(prober.step().map(\.line).joined().utf8)
       guard lines.isEmpty || write(1, lines, lines.count) == lines.count else { return }
     }
   }

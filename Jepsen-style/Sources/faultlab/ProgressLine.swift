@@ -1,7 +1,7 @@
 import Glibc
 import Synchronization
 
-/// How far a run is, on one line that is written over: for terminals, not for files.
+/// A progress counter that overwrites one line on stderr. It is shown only on a terminal.
 final class ProgressLine: Sendable {
   private let total: Int
   private let isTerminal = isatty(STDERR_FILENO) == 1

@@ -2,13 +2,13 @@ import ArgumentParser
 import Determinism
 import SimulatedWorld
 
-/// What a replay leaves out, as `faultlab shrink` prints it.
+/// Options that remove faults and load from a replay, as printed by `faultlab shrink`.
 struct ReductionOptions: ParsableArguments {
   @Option(help: "Faults that are not injected, by number: 3,7-19.")
   var without = ""
 
   @Option(help: "When faults and clients end: 4.2s, 4200ms.")
-  var until: SimulatedTime?
+  var until: SimulatedDurationArgument?
 
   @Option(help: "At most so many clients.")
   var clients: Int?
@@ -17,33 +17,37 @@ struct ReductionOptions: ParsableArguments {
   var operations: Int?
 
   @Option(
-    help: "What does not happen: \(Reduction.Trait.allCases.map(\.rawValue).joined(separator: ","))"
+    help:
+      "What does not happen: \(SimulationReduction.BackgroundFault.allCases.map(\.rawValue).joined(separator: ","))"
   )
   var tame = ""
 
   func validate() throws {
-    guard Reduction.ranges(without) != nil else {
+    guard SimulationReduction.ranges(without) != nil else {
       throw ValidationError("--without takes numbers and ranges of them: 3,7-19")
     }
-    let words = tame.split(separator: ",")
-    guard words.allSatisfy({ Reduction.Trait(rawValue: String($0)) != nil }) else {
+    let names = tame.split(separator: ",")
+    guard names.allSatisfy({ SimulationReduction.BackgroundFault(rawValue: String($0)) != nil })
+    else {
       throw ValidationError("--tame takes words separated by commas, see --help")
     }
   }
 
-  var reduction: Reduction {
-    var reduction = Reduction()
-    reduction.without = Reduction.ranges(without) ?? []
+  var reduction: SimulationReduction {
+    var reduction = SimulationReduction()
+    reduction.without = SimulationReduction.ranges(without) ?? []
     reduction.until = until?.span
     reduction.clients = clients
     reduction.operations = operations
-    reduction.tame = tame.split(separator: ",").compactMap { Reduction.Trait(rawValue: String($0)) }
+    reduction.tame = tame.split(separator: ",").compactMap {
+      SimulationReduction.BackgroundFault(rawValue: String($0))
+    }
     return reduction
   }
 }
 
 /// A length of virtual time on the command line.
-struct SimulatedTime: ExpressibleByArgument {
+struct SimulatedDurationArgument: ExpressibleByArgument {
   let span: TimeSpan
 
   init?(argument: String) {

@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import SimulatedWorld
 
-/// `faultlab replay`: one seed, one line an event.
+/// `faultlab replay`: runs one seed and prints one line per event.
 struct ReplayCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "replay",
@@ -17,14 +17,14 @@ struct ReplayCommand: ParsableCommand {
   @Flag(help: .hidden)
   var tally = false
 
-  @OptionGroup var world: WorldOptions
-  @OptionGroup var less: ReductionOptions
+  @OptionGroup var world: SimulationOptions
+  @OptionGroup var reductionOptions: ReductionOptions
 
   func run() throws {
     var simulation = world.simulation(seed)
-    simulation.reduction = less.reduction
-    if tally { return try say(simulation.run()) }
-    let report = quiet ? simulation.run() : simulation.run { Self.tell($0) }
+    simulation.reduction = reductionOptions.reduction
+    if tally { return try printJSON(simulation.run()) }
+    let report = quiet ? simulation.run() : simulation.run { Self.printLine($0) }
     let hash = String(report.hash, radix: 16)
     print("\(simulation.replay): hash \(hash), \(report.tally.events) events")
     if let violation = report.violation {
@@ -33,14 +33,14 @@ struct ReplayCommand: ParsableCommand {
     }
   }
 
-  // For `faultlab shrink`, which reads it.
-  private func say(_ report: Simulation.Report) throws {
-    let verdict = Verdict(promise: report.violation?.promise, tally: report.tally)
+  // Prints the result in the format that `faultlab shrink` parses.
+  private func printJSON(_ report: Simulation.Report) throws {
+    let verdict = ReplayResult(promise: report.violation?.promise, tally: report.tally)
     print(String(decoding: try JSONEncoder().encode(verdict), as: UTF8.self))
   }
 
-  // Not through print: a run that traps must show its last event.
-  private static func tell(_ line: String) {
+  // Unbuffered, so that a run that crashes still shows its last event.
+  private static func printLine(_ line: String) {
     var line = line + "\n"
     line.withUTF8 { _ = write(STDOUT_FILENO, $0.baseAddress, $0.count) }
   }

@@ -3,15 +3,16 @@ public import Faults
 import Glibc
 import SimulatedWorld
 
-/// What a run of many seeds and a replay of one have in common.
-struct WorldOptions: ParsableArguments {
+/// The options shared by the commands that run simulations.
+struct SimulationOptions: ParsableArguments {
   @Option(help: "Voters, as 3 or 3,5,7 or 1-7; without it 3, 5 or 7, as each seed has it.")
   var nodes: NodeCounts?
 
-  @Option(help: "Families of faults: \(Profile.allCases.map(\.rawValue).joined(separator: ", ")).")
-  var profile: Profile = .swarm
+  @Option(
+    help: "Families of faults: \(FaultProfile.allCases.map(\.rawValue).joined(separator: ", ")).")
+  var profile: FaultProfile = .swarm
 
-  /// The world of one seed; where several counts of nodes were given, its own of them.
+  /// Returns the simulation for a seed. If several node counts were given, the seed selects one.
   func simulation(_ seed: UInt64) -> Simulation {
     let counts = nodes?.counts ?? []
     let count = counts.isEmpty ? nil : counts[Int(seed % UInt64(counts.count))]
@@ -19,7 +20,7 @@ struct WorldOptions: ParsableArguments {
   }
 }
 
-/// Numbers of voters: single ones and ranges, separated by commas.
+/// A comma-separated list of voter counts and ranges, such as `3,5-7`.
 struct NodeCounts: ExpressibleByArgument {
   let counts: [Int]
 
@@ -37,9 +38,9 @@ struct NodeCounts: ExpressibleByArgument {
   }
 }
 
-extension Profile: ExpressibleByArgument {}
+extension FaultProfile: ExpressibleByArgument {}
 
-/// `faultlab run`: many seeds.
+/// `faultlab run`: runs the simulator over many seeds.
 struct RunCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "run",
@@ -70,9 +71,9 @@ struct RunCommand: ParsableCommand {
   @Flag(help: "Print a hash over the final hashes of all seeds: equal in every build.")
   var hash = false
 
-  @OptionGroup var world: WorldOptions
+  @OptionGroup var world: SimulationOptions
 
-  private static let many = 500
+  private static let seedsForFullCoverage = 500
 
   func validate() throws {
     guard !(fresh && from != nil) else { throw ValidationError("--fresh chooses --from itself") }
@@ -82,26 +83,28 @@ struct RunCommand: ParsableCommand {
   func run() throws {
     let first = fresh ? UInt64.random(in: 0 ... .max) : from ?? 1
     if fresh { print("fresh seeds: --seeds \(seeds) --from \(first)") }
-    var worlds = try regression.map { try RegressionSeeds.read($0) } ?? []
+    var simulations = try regression.map { try RegressionSeeds.read($0) } ?? []
     if regression == nil || from != nil || fresh {
-      worlds += (0..<seeds).map { world.simulation(first &+ $0) }
+      simulations += (0..<seeds).map { world.simulation(first &+ $0) }
     }
-    let progress = ProgressLine(total: worlds.count)
-    let run = SeedRun(worlds, jobs: jobs, keepGoing: keepGoing) { done, report in
+    let progress = ProgressLine(total: simulations.count)
+    let run = SimulationBatch(simulations, jobs: jobs, keepGoing: keepGoing) { done, report in
       progress.show(done)
       guard let violation = report.violation else { return }
       progress.clear()
       let reason = violation.description.split(separator: "\n").first ?? ""
       print("\(report.replay)    # \(reason)")
-      // A run that traps later must not take this line with it.
+      // Flush now, because a later crash would lose buffered output.
       fflush(nil)
     }
     progress.clear()
     print(run.summary)
     if hash { print("hash \(String(run.hash, radix: 16))") }
     if run.failed > 0 { throw ExitCode(1) }
-    // With so many seeds of everything, a class that is missing is a hole in the harness.
-    if world.profile == .swarm, worlds.count >= Self.many, !run.missing.isEmpty {
+    // With this many swarm seeds, a fault class that was never injected indicates a gap in the
+    // harness.
+    if world.profile == .swarm, simulations.count >= Self.seedsForFullCoverage, !run.missing.isEmpty
+    {
       throw ExitCode(1)
     }
   }

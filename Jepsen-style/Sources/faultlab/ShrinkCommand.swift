@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import SimulatedWorld
 
-/// `faultlab shrink`: a smaller run that fails like this one.
+/// `faultlab shrink`: minimizes a failing simulation while preserving its violation.
 struct ShrinkCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "shrink",
@@ -15,13 +15,13 @@ struct ShrinkCommand: ParsableCommand {
   @Option(help: "How many runs to try.")
   var limit = 400
 
-  @OptionGroup var world: WorldOptions
-  @OptionGroup var less: ReductionOptions
+  @OptionGroup var world: SimulationOptions
+  @OptionGroup var reductionOptions: ReductionOptions
 
   func run() throws {
     var simulation = world.simulation(seed)
-    simulation.reduction = less.reduction
-    guard var shrinker = Shrinker(simulation, limit: limit, run: Self.apart) else {
+    simulation.reduction = reductionOptions.reduction
+    guard var shrinker = FailureShrinker(simulation, limit: limit, run: Self.runInSubprocess) else {
       print("\(simulation.replay): no promise is broken")
       throw ExitCode(1)
     }
@@ -38,12 +38,12 @@ struct ShrinkCommand: ParsableCommand {
     print(shrinker.simulation.replay)
   }
 
-  private static func seconds(_ outcome: Shrinker.Outcome) -> String {
+  private static func seconds(_ outcome: FailureShrinker.Outcome) -> String {
     String(format: "%.1f", Double(outcome.tally.simulated) / 1e9)
   }
 
-  /// Runs it in a process of its own: what the product traps on must not end the search.
-  private static func apart(_ simulation: Simulation) -> Shrinker.Outcome {
+  /// Runs the simulation in a subprocess, so that a crash does not end the search.
+  private static func runInSubprocess(_ simulation: Simulation) -> FailureShrinker.Outcome {
     let pipe = Pipe()
     let process = Process()
     process.executableURL = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
@@ -53,20 +53,21 @@ struct ShrinkCommand: ParsableCommand {
     process.standardOutput = pipe
     process.standardError = FileHandle.nullDevice
     guard (try? process.run()) != nil else {
-      return Shrinker.Outcome(promise: nil, tally: Tally())
+      return FailureShrinker.Outcome(promise: nil, tally: SimulationStatistics())
     }
     try? pipe.fileHandleForWriting.close()
     let output = pipe.fileHandleForReading.readDataToEndOfFile()
     process.waitUntilExit()
-    guard let told = try? JSONDecoder().decode(Verdict.self, from: output) else {
-      return Shrinker.Outcome(promise: "the product's own check", tally: Tally())
+    guard let result = try? JSONDecoder().decode(ReplayResult.self, from: output) else {
+      return FailureShrinker.Outcome(
+        promise: "the product's own check", tally: SimulationStatistics())
     }
-    return Shrinker.Outcome(promise: told.promise, tally: told.tally)
+    return FailureShrinker.Outcome(promise: result.promise, tally: result.tally)
   }
 }
 
-/// What one process says to another about a run.
-struct Verdict: Codable {
+/// The result that a replay subprocess reports to `faultlab shrink`.
+struct ReplayResult: Codable {
   let promise: String?
-  let tally: Tally
+  let tally: SimulationStatistics
 }

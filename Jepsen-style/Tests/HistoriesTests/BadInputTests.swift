@@ -6,17 +6,20 @@ import Testing
 
 @Suite("Histories that cannot be read")
 struct BadInputTests {
-  private static let good = #"{"process":0,"type":"invoke","f":"read"}"#
+  private static let validEvent = #"{"process":0,"type":"invoke","f":"read"}"#
 
-  static let broken: [(text: String, line: Int)] = [
+  static let malformedInputs: [(text: String, line: Int)] = [
     ("hello", 1),
-    ("\(good)\n{\"process\":0", 2),
-    ("\(good)\n\n\n[1,2]\n", 4),
-    ("\(good)\n{\"process\":0,\"type\":\"done\",\"f\":\"read\"}", 2),
-    ("\(good)\n{\"type\":\"ok\",\"f\":\"read\"}", 2),
-    ("\(good)\n{\"process\":0,\"type\":\"ok\"}", 2),
-    ("\(good)\n{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":18446744073709551616}", 2),
-    ("\(good) \(good)", 1),
+    ("\(validEvent)\n{\"process\":0", 2),
+    ("\(validEvent)\n\n\n[1,2]\n", 4),
+    ("\(validEvent)\n{\"process\":0,\"type\":\"done\",\"f\":\"read\"}", 2),
+    ("\(validEvent)\n{\"type\":\"ok\",\"f\":\"read\"}", 2),
+    ("\(validEvent)\n{\"process\":0,\"type\":\"ok\"}", 2),
+    (
+      "\(validEvent)\n{\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":18446744073709551616}",
+      2
+    ),
+    ("\(validEvent) \(validEvent)", 1),
     ("{:process 0 :type :invoke :f :read}\n{:process 1\n:type :invoke", 2),
     ("{:process 0 :type :invoke :f :read}\n\n}", 3),
     ("[{:process 0 :type :invoke :f :read}\n", 2),
@@ -30,9 +33,9 @@ struct BadInputTests {
     ("INFO  jepsen.util - [0]\t:invoke\t:read\tnil\n", 1),
   ]
 
-  @Test("the error names the line", arguments: broken.indices)
+  @Test("the error names the line", arguments: malformedInputs.indices)
   func namesTheLine(index: Int) throws {
-    let (text, line) = Self.broken[index]
+    let (text, line) = Self.malformedInputs[index]
     let error = #expect(throws: HistoryError.self, "\(text)") {
       try History(reading: Array(text.utf8))
     }
@@ -45,7 +48,7 @@ struct BadInputTests {
 
   @Test("a completion without an invocation is refused on its line")
   func completesNothing() {
-    let text = "\(Self.good)\n\n{\"process\":1,\"type\":\"ok\",\"f\":\"read\"}"
+    let text = "\(Self.validEvent)\n\n{\"process\":1,\"type\":\"ok\",\"f\":\"read\"}"
     #expect(
       throws: HistoryError.unpaired(line: 3, reason: "process 1 has nothing to complete")
     ) { try History(reading: Array(text.utf8)) }
@@ -55,19 +58,19 @@ struct BadInputTests {
   func twoOpen() {
     #expect(
       throws: HistoryError.unpaired(line: 2, reason: "process 0 has not completed: read")
-    ) { try History(reading: Array("\(Self.good)\n\(Self.good)".utf8)) }
+    ) { try History(reading: Array("\(Self.validEvent)\n\(Self.validEvent)".utf8)) }
   }
 
   @Test("a completion of another function is refused")
   func otherFunction() {
-    let text = "\(Self.good)\n{\"process\":0,\"type\":\"ok\",\"f\":\"write\"}"
+    let text = "\(Self.validEvent)\n{\"process\":0,\"type\":\"ok\",\"f\":\"write\"}"
     let reason = "process 0 completes another operation than read"
     #expect(throws: HistoryError.unpaired(line: 2, reason: reason)) {
       try History(reading: Array(text.utf8))
     }
   }
 
-  @Test("values deep inside each other end the reading, not the process")
+  @Test("deeply nested values cause an error, not a stack overflow")
   func deep() {
     for opening in ["[", "{:a ", "#a ", "#_ ", "#{"] {
       let text = "{:process 0 :value " + String(repeating: opening, count: 100_000)
@@ -94,17 +97,17 @@ struct BadInputTests {
   }
 
   @Test("damaged bytes give a history or an error, never a trap", arguments: HistoryFormat.allCases)
-  func damage(format: HistoryFormat) throws {
-    var dice = Dice(seed: 11)
+  func mutatedInput(format: HistoryFormat) throws {
+    var random = SeededRandom(seed: 11)
     for seed in 0..<400 as Range<UInt64> {
-      let events = EventDice(seed: seed, format: format).events(6)
+      let events = RandomEventGenerator(seed: seed, format: format).events(6)
       var bytes = try HistoryWriter(format: format).bytes(of: events)
-      for _ in 0...dice.below(4) {
-        let place = Int(dice.below(UInt64(bytes.count)))
-        switch dice.below(3) {
-        case 0: bytes[place] = UInt8(truncatingIfNeeded: dice.next())
-        case 1: bytes.remove(at: place)
-        default: bytes.insert(Array("{}[]()\"\\;#:,".utf8)[Int(dice.below(12))], at: place)
+      for _ in 0...random.below(4) {
+        let index = Int(random.below(UInt64(bytes.count)))
+        switch random.below(3) {
+        case 0: bytes[index] = UInt8(truncatingIfNeeded: random.next())
+        case 1: bytes.remove(at: index)
+        default: bytes.insert(Array("{}[]()\"\\;#:,".utf8)[Int(random.below(12))], at: index)
         }
         if bytes.isEmpty { bytes = [0] }
       }

@@ -8,17 +8,17 @@ import Testing
 struct FormatTests {
   static let all = HistoryFormat.allCases
 
-  @Test("what is written reads back as it was", .optimized, arguments: all)
+  @Test("events round-trip", .optimized, arguments: all)
   func roundTrip(format: HistoryFormat) throws {
     for seed in 0..<300 as Range<UInt64> {
-      var events = EventDice(seed: seed, format: format).events(40)
+      var events = RandomEventGenerator(seed: seed, format: format).events(40)
       let bytes = try HistoryWriter(format: format).bytes(of: events)
       if format == .jepsenLog { events = events.map(\.withoutTime) }
       #expect(try Self.events(bytes) == events, "seed \(seed)")
     }
   }
 
-  @Test("the format is told by the content", arguments: all)
+  @Test("the format is detected from the content", arguments: all)
   func recognized(format: HistoryFormat) throws {
     let event = HistoryEvent(process: .client(3), kind: .invoke, function: "read")
     let bytes = try HistoryWriter(format: format).bytes(of: [event])
@@ -27,9 +27,9 @@ struct FormatTests {
     #expect(reader.format == format)
   }
 
-  @Test("pieces of any size give the same events", arguments: all)
-  func pieces(format: HistoryFormat) throws {
-    let events = EventDice(seed: 5, format: format).events(60)
+  @Test("chunks of any size give the same events", arguments: all)
+  func chunks(format: HistoryFormat) throws {
+    let events = RandomEventGenerator(seed: 5, format: format).events(60)
     let bytes = try HistoryWriter(format: format).bytes(of: events)
     let whole = try Self.events(bytes)
     for size in [1, 2, 3, 7, 64, 1000] {
@@ -47,7 +47,7 @@ struct FormatTests {
 
   @Test("a last line without a newline counts", arguments: all)
   func lastLine(format: HistoryFormat) throws {
-    let events = EventDice(seed: 6, format: format).events(8)
+    let events = RandomEventGenerator(seed: 6, format: format).events(8)
     let bytes = try HistoryWriter(format: format).bytes(of: events)
     #expect(try Self.events(bytes.dropLast()).count == 8)
   }
@@ -75,8 +75,8 @@ struct FormatTests {
       ])
   }
 
-  @Test("a transaction's words are keywords whether JSON or EDN spelled them")
-  func words() throws {
+  @Test("transaction operation names parse as keywords from both JSON and EDN")
+  func keywords() throws {
     let json = #"{"process":1,"type":"ok","f":"txn","value":[["append","x",1],["r","y",null]]}"#
     let edn = #"{:process 1 :type :ok :f :txn :value [[:append "x" 1] [:r "y" nil]]}"#
     #expect(try Self.events(Array(json.utf8)) == Self.events(Array(edn.utf8)))
@@ -91,7 +91,7 @@ struct FormatTests {
   }
 
   @Test("Jepsen's log refuses a key instead of dropping it")
-  func keyRefused() {
+  func keyRejected() {
     let event = HistoryEvent(
       process: .client(0), kind: .invoke, function: "read", key: .text("x"))
     #expect(throws: HistoryError.self) {

@@ -22,14 +22,14 @@ struct PairingTests {
     #expect(operations.map(\.completedAt) == [15, 13, 14])
   }
 
-  @Test("what is open at the end is unknown")
+  @Test("an operation that never completes has an unknown outcome")
   func openAtTheEnd() {
     var recorder = HistoryRecorder()
     recorder.invoke(.client(0), "read")
     #expect(recorder.history.operations.map(\.outcome) == [.unknown])
   }
 
-  @Test("the nemesis takes a position and is no operation")
+  @Test("a nemesis event has an index but is not an operation")
   func nemesis() {
     var recorder = HistoryRecorder()
     recorder.note("kill", .text("n1"))
@@ -43,7 +43,7 @@ struct PairingTests {
   }
 
   @Test("a process may go on after an unknown outcome, which stays unknown")
-  func goesOn() {
+  func continuesAfterUnknown() {
     var recorder = HistoryRecorder()
     recorder.invoke(.client(0), "write", .integer(1))
     recorder.complete(.client(0), .unknown)

@@ -7,23 +7,23 @@ import Testing
 @Suite(
   "Clusters of several versions", .realTime, .realClusters, .serialized, .timeLimit(.minutes(4)))
 struct MixedVersionsTests {
-  // What is served, lost and equal at the end is judged by the run itself.
+  // `faultlab live` itself checks availability, data loss and final convergence.
   @Test(
-    "in all mixtures with a release, up and down under load, nothing acknowledged is lost",
+    "upgrades and downgrades under load lose no acknowledged write in any version mix",
     .enabled(
-      if: !Released.all.isEmpty,
+      if: !ReleasedBinaries.all.isEmpty,
       "needs released programs: name their folder in QUOIN_RELEASED"),
-    arguments: Released.all)
-  func mixtures(of release: Released) async throws {
-    try await LiveFolder.with { folder in
-      let other = try release.unpack("kvnode", into: folder.path)
-      let log = try await folder.live([
+    arguments: ReleasedBinaries.all)
+  func combinations(of release: ReleasedBinaries) async throws {
+    try await FaultTestDirectory.with { directory in
+      let other = try release.unpack("kvnode", into: directory.path)
+      let log = try await directory.runFaultTest([
         "--workload", "append", "--nemesis", "version", "--other-kvnode", other, "--seconds", "40",
       ])
-      let faults = TextFile.read(folder.path + "/report/faults.ndjson")
-      // Three nodes: none, each alone, each pair, and all of them ran the release.
-      for mixture in ["n1", "n2", "n3", "n1 n2", "n1 n3", "n2 n3", "n1 n2 n3"] {
-        #expect(faults.contains("\"\(mixture) ran the other version"), "\(log)")
+      let faults = TextFile.read(directory.path + "/report/faults.ndjson")
+      // Every non-empty subset of the three nodes must have run the released version.
+      for combination in ["n1", "n2", "n3", "n1 n2", "n1 n3", "n2 n3", "n1 n2 n3"] {
+        #expect(faults.contains("\"\(combination) ran the other version"), "\(log)")
       }
     }
   }

@@ -3,27 +3,27 @@ import Testing
 
 @testable import LiveCluster
 
-/// Real processes for some seconds.
+/// Runs short fault tests against real node processes.
 @Suite("A short live run", .realTime, .realClusters, .serialized, .timeLimit(.minutes(3)))
 struct SmokeTests {
-  @Test("on loopback: nothing lost, every fault took effect, and the folder is complete")
+  @Test("on loopback: nothing is lost, every fault takes effect, and the report is complete")
   func proxy() async throws {
     try await run(["--network", "proxy", "--nemesis", "kill,pause,partition"])
   }
 
   @Test(
-    "in namespaces: the same",
-    .enabled(if: NamespaceNetwork.obstacle == nil, "needs root, ip and nft"))
+    "a run in network namespaces passes",
+    .enabled(if: NamespaceNetwork.unavailableReason == nil, "needs root, ip and nft"))
   func namespaces() async throws {
     try await run(["--network", "netns", "--nemesis", "kill,partition"])
   }
 
   @Test(
     "one command makes several runs in namespaces",
-    .enabled(if: NamespaceNetwork.obstacle == nil, "needs root, ip and nft"))
+    .enabled(if: NamespaceNetwork.unavailableReason == nil, "needs root, ip and nft"))
   func namespacesTwice() async throws {
-    try await LiveFolder.with { folder in
-      let log = try await folder.live([
+    try await FaultTestDirectory.with { directory in
+      let log = try await directory.runFaultTest([
         "--network", "netns", "--nemesis", "kill", "--workload", "register,counter", "--seconds",
         "8",
       ])
@@ -31,26 +31,28 @@ struct SmokeTests {
     }
   }
 
-  // libfaketime and jemalloc once waited for each other before kvnode's first line.
+  // Regression test: libfaketime and jemalloc once deadlocked before kvnode's main function ran.
   @Test(
-    "with bent clocks: the same",
-    .enabled(if: FakeClock.obstacle == nil, "needs libfaketime"))
+    "a run with clock faults passes",
+    .enabled(if: FakeClock.unavailableReason == nil, "needs libfaketime"))
   func clocks() async throws {
     try await run(["--network", "proxy", "--nemesis", "clock"])
   }
 
   private func run(_ arguments: [String]) async throws {
-    try await LiveFolder.with { folder in
-      try await folder.live(["--workload", "append", "--seconds", "12"] + arguments)
-      let report = folder.path + "/report"
-      let files = Folder.names(in: report).filter { $0 != "nodes" && $0 != "etcd-history.ndjson" }
+    try await FaultTestDirectory.with { directory in
+      try await directory.runFaultTest(["--workload", "append", "--seconds", "12"] + arguments)
+      let report = directory.path + "/report"
+      let files = Directory.names(in: report).filter {
+        $0 != "nodes" && $0 != "etcd-history.ndjson"
+      }
       #expect(
         files == [
           "faults.ndjson", "history.ndjson", "timeline.svg", "verdict.json", "verdict.txt",
         ])
       let verdict = TextFile.read(report + "/verdict.txt")
       #expect(verdict.contains("\nTLS and authentication"))
-      #expect(verdict.contains("etcdctl succeeded") == (EtcdClients.obstacle == nil))
+      #expect(verdict.contains("etcdctl succeeded") == (EtcdctlWorkload.unavailableReason == nil))
       #expect(TextFile.read(report + "/timeline.svg").hasSuffix("</svg>\n"))
     }
   }

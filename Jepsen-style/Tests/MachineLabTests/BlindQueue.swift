@@ -3,7 +3,7 @@ import RaftTypes
 import SimulatedWorld
 
 /// The same bug, and a hash that looks away: states seem equal, so clients must notice.
-struct BlindQueue: ReplicatedMachine {
+struct BlindQueue: ReplicatedStateMachine {
   private var queue = ForgetfulQueue()
 
   init() {}
@@ -12,7 +12,7 @@ struct BlindQueue: ReplicatedMachine {
     queue.apply(command, at: time)
   }
 
-  func query(_ question: Bytes) -> Bytes { queue.query(question) }
+  func query(_ query: Bytes) -> Bytes { queue.query(query) }
 
   func snapshot() -> Bytes { queue.snapshot() }
 

@@ -3,7 +3,7 @@ import RaftTypes
 import SimulatedWorld
 
 /// A queue that answers from something that is not its state: what this process has applied.
-struct CountingQueue: ReplicatedMachine {
+struct CountingQueue: ReplicatedStateMachine {
   private var queue = JobQueue()
   private var commands: UInt64 = 0
 
@@ -14,7 +14,7 @@ struct CountingQueue: ReplicatedMachine {
     return queue.apply(command, at: time)
   }
 
-  func query(_ question: Bytes) -> Bytes { QueueCommand.bytes(commands) }
+  func query(_ query: Bytes) -> Bytes { QueueCommand.bytes(commands) }
 
   func snapshot() -> Bytes { queue.snapshot() }
 

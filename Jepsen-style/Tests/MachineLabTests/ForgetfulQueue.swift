@@ -3,7 +3,7 @@ import RaftTypes
 import SimulatedWorld
 
 /// The queue with a bug: its snapshot says of the jobs that workers have that they still wait.
-struct ForgetfulQueue: ReplicatedMachine {
+struct ForgetfulQueue: ReplicatedStateMachine {
   private var queue = JobQueue()
 
   init() {}
@@ -12,7 +12,7 @@ struct ForgetfulQueue: ReplicatedMachine {
     queue.apply(command, at: time)
   }
 
-  func query(_ question: Bytes) -> Bytes { queue.query(question) }
+  func query(_ query: Bytes) -> Bytes { queue.query(query) }
 
   func snapshot() -> Bytes {
     let jobs = queue.taken + queue.waiting

@@ -4,7 +4,7 @@ import SimulatedWorld
 
 /// A queue that is replicated without a fault and still wrong: every eighth job stays where it is
 /// when it is taken.
-struct GenerousQueue: ReplicatedMachine {
+struct GenerousQueue: ReplicatedStateMachine {
   private var queue = JobQueue()
 
   init() {}
@@ -16,7 +16,7 @@ struct GenerousQueue: ReplicatedMachine {
     return queue.apply(command, at: time)
   }
 
-  func query(_ question: Bytes) -> Bytes { queue.query(question) }
+  func query(_ query: Bytes) -> Bytes { queue.query(query) }
 
   func snapshot() -> Bytes { queue.snapshot() }
 

@@ -3,7 +3,7 @@ import RaftTypes
 import SimulatedWorld
 
 /// A queue that gives every job to one worker.
-struct JobQueue: ReplicatedMachine {
+struct JobQueue: ReplicatedStateMachine {
   /// Waiting jobs, oldest first, and those that a worker has.
   private(set) var waiting: [UInt64] = []
   private(set) var taken: [UInt64] = []
@@ -31,7 +31,7 @@ struct JobQueue: ReplicatedMachine {
   }
 
   /// How many jobs wait.
-  func query(_ question: Bytes) -> Bytes { QueueCommand.bytes(UInt64(waiting.count)) }
+  func query(_ query: Bytes) -> Bytes { QueueCommand.bytes(UInt64(waiting.count)) }
 
   func snapshot() -> Bytes {
     ([UInt64(waiting.count)] + waiting + taken).reduce(into: []) { $0 += QueueCommand.bytes($1) }

@@ -5,14 +5,14 @@ import Testing
 
 @Suite("Somebody else's state machine under faults")
 struct MachineLabTests {
-  private static func lab<Machine: ReplicatedMachine>(
-    _ seed: UInt64, nodes: Int = 3, _ profile: Profile = .swarm, of machine: Machine.Type
-  ) -> MachineLab<QueueWorkload<Machine>> {
-    MachineLab(seed: seed, nodes: nodes, profile: profile, QueueWorkload<Machine>())
+  private static func lab<Machine: ReplicatedStateMachine>(
+    _ seed: UInt64, nodes: Int = 3, _ profile: FaultProfile = .swarm, of machine: Machine.Type
+  ) -> StateMachineSimulation<QueueWorkload<Machine>> {
+    StateMachineSimulation(seed: seed, nodes: nodes, profile: profile, QueueWorkload<Machine>())
   }
 
   /// The first seed of some that breaks a promise, and how it says so.
-  private static func firstViolation<Machine: ReplicatedMachine>(
+  private static func firstViolation<Machine: ReplicatedStateMachine>(
     of machine: Machine.Type
   ) -> String? {
     for seed in UInt64(1)...40 {

@@ -6,8 +6,9 @@ import Testing
 
 @Suite("Recorded histories with known verdicts")
 struct KnownHistoriesTests {
-  /// Beside the repository: the verdicts are given, not ours to make.
-  static let folder = "../shared/histories"
+  /// The histories and their expected verdicts are externally supplied and kept next to the
+  /// repository.
+  static let directory = "../shared/histories"
 
   static let verdicts: [(file: String, isLinearizable: Bool)] = {
     guard let table = bytes(of: "verdicts.csv") else { return [] }
@@ -18,7 +19,7 @@ struct KnownHistoriesTests {
 
   @Test(
     "the checker gives every known verdict",
-    .enabled(if: !verdicts.isEmpty, "no recorded histories in \(folder) beside the repository"))
+    .enabled(if: !verdicts.isEmpty, "no recorded histories in \(directory) beside the repository"))
   func everyVerdict() throws {
     for (file, isLinearizable) in Self.verdicts {
       let recorded = try #require(Self.bytes(of: file), "\(file) is listed but cannot be read")
@@ -29,7 +30,7 @@ struct KnownHistoriesTests {
 
   @Test(
     "the verdict does not depend on the format",
-    .enabled(if: !verdicts.isEmpty, "no recorded histories in \(folder) beside the repository"),
+    .enabled(if: !verdicts.isEmpty, "no recorded histories in \(directory) beside the repository"),
     arguments: [HistoryFormat.ndjson, .edn])
   func anyFormat(format: HistoryFormat) throws {
     for (file, isLinearizable) in Self.verdicts {
@@ -47,19 +48,18 @@ struct KnownHistoriesTests {
   }
 
   private static func bytes(of file: String) -> [UInt8]? {
-    // The source may be reached through a link; what lies beside the repository is found from its
-    // real place.
+    // Resolve symlinks first, because the directory is relative to the repository's real location.
     guard let real = realpath(#filePath, nil) else { return nil }
     defer { free(real) }
     let root = String(cString: real).split(separator: "/").dropLast(4).joined(separator: "/")
-    guard let stream = fopen("/\(root)/\(folder)/\(file)", "rb") else { return nil }
+    guard let stream = fopen("/\(root)/\(directory)/\(file)", "rb") else { return nil }
     defer { fclose(stream) }
     var bytes: [UInt8] = []
-    var piece = [UInt8](repeating: 0, count: 1 << 16)
+    var chunk = [UInt8](repeating: 0, count: 1 << 16)
     while true {
-      let count = fread(&piece, 1, piece.count, stream)
+      let count = fread(&chunk, 1, chunk.count, stream)
       guard count > 0 else { return bytes }
-      bytes += piece[..<count]
+      bytes += chunk[..<count]
     }
   }
 }

@@ -1,9 +1,9 @@
 extension ListAppendTests {
   /// A history for each anomaly, in the notation of `History.sequence`.
-  static let fixtures = orders + reads
+  static let fixtures = orderAnomalies + staleReadAnomalies
 
-  /// Appends that no order explains, or that were seen too early.
-  private static let orders: [(name: String, story: String)] = [
+  /// Histories with appends that fit no order or were observed too early.
+  private static let orderAnomalies: [(name: String, operations: String)] = [
     (
       "internal",
       "0 :txn [[:append x 1] [:r x nil]] → [[:append x 1] [:r x []]]"
@@ -72,8 +72,8 @@ extension ListAppendTests {
     ),
   ]
 
-  /// Reads of a state that lacks what must come before.
-  private static let reads: [(name: String, story: String)] = [
+  /// Histories in which a read misses an append that must precede it.
+  private static let staleReadAnomalies: [(name: String, operations: String)] = [
     (
       "G-single",
       """
@@ -115,7 +115,7 @@ extension ListAppendTests {
       """
     ),
     (
-      // Two appends, each by one who did not see the other: a lost update that no read shows.
+      // A lost update that no read reveals: neither transaction saw the other's append.
       "G2-item",
       """
       0 :txn [[:r x nil] [:append x 1]] → [[:r x nil] [:append x 1]]

@@ -10,8 +10,8 @@ struct ListAppendTests {
 
   @Test("each anomaly is found and named", arguments: fixtures.indices)
   func named(index: Int) throws {
-    let (name, story) = Self.fixtures[index]
-    guard case .anomalous(let anomalies) = try ListAppendChecker.check(History.sequence(story))
+    let (name, operations) = Self.fixtures[index]
+    guard case .anomalous(let anomalies) = try ListAppendChecker.check(History.sequence(operations))
     else {
       Issue.record("\(name) was not found")
       return
@@ -41,7 +41,7 @@ struct ListAppendTests {
     }
   }
 
-  @Test("one who read the whole list and appended does not precede itself")
+  @Test("a transaction that reads and then appends has no dependency on itself")
   func readThenAppend() throws {
     let history = try History.sequence(
       "0 :txn [[:r x nil] [:append x 1]] → [[:r x nil] [:append x 1]]")
@@ -51,10 +51,10 @@ struct ListAppendTests {
     }
   }
 
-  @Test("a cycle is told with its reasons")
+  @Test("a cycle is reported with the reason for each edge")
   func reasons() throws {
-    let story = Self.fixtures.first { $0.name == "G-single-realtime" }?.story ?? ""
-    guard case .anomalous(let anomalies) = try ListAppendChecker.check(History.sequence(story))
+    let operations = Self.fixtures.first { $0.name == "G-single-realtime" }?.operations ?? ""
+    guard case .anomalous(let anomalies) = try ListAppendChecker.check(History.sequence(operations))
     else {
       Issue.record("nothing was found")
       return

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Histories that break a property")
 struct PropertyFixturesTests {
-  static let broken: [(property: Property, says: String, story: String)] = [
+  static let violating: [(property: ConsistencyProperty, message: String, operations: String)] = [
     (.register, "read → 1", "0 :write 1 → 1\n0 :write 2 → 2\n1 :read nil → 1"),
     (.register, "read → nil", "0 :write 1 → 1\n1 :read nil → nil"),
     (.register, "cas [1 3]", "0 :write 1 → 1\n0 :cas [1 2] → [1 2]\n1 :cas [1 3] → [1 3]"),
@@ -53,24 +53,24 @@ struct PropertyFixturesTests {
     (.bank, "sum to 19 instead of 20", "0 :read nil → {a 10, b 10}\n1 :read nil → {a 9, b 10}"),
   ]
 
-  @Test("is found, and the report says what", arguments: broken.indices)
-  func breaks(index: Int) throws {
-    let (property, says, story) = Self.broken[index]
-    let history = try History.sequence(story)
+  @Test("each violation is detected and described", arguments: violating.indices)
+  func violationDetected(index: Int) throws {
+    let (property, message, operations) = Self.violating[index]
+    let history = try History.sequence(operations)
     let verdict = check(history, as: property)
     #expect(verdict.exitCode == 1)
-    #expect("\(verdict)".contains(says), "\(verdict)")
-    #expect(Property(spokenOfBy: history) == property)
+    #expect("\(verdict)".contains(message), "\(verdict)")
+    #expect(ConsistencyProperty(inferredFrom: history) == property)
   }
 
-  @Test("every property has one")
+  @Test("every property has a violating fixture")
   func every() {
-    for property in Property.allCases {
-      #expect(Self.broken.contains { $0.property == property }, "\(property)")
+    for property in ConsistencyProperty.allCases {
+      #expect(Self.violating.contains { $0.property == property }, "\(property)")
     }
   }
 
-  static let sound: [(property: Property, story: String)] = [
+  static let valid: [(property: ConsistencyProperty, operations: String)] = [
     (.register, "0 :write 1 → ?\n1 :write 2 → 2\n1 :read nil → 2\n1 :read nil → 1"),
     (.register, "0 :write 1 → 1\n1 :cas [2 3] → fail\n1 :cas [2 3] → false\n1 :read nil → 1"),
     (
@@ -90,18 +90,18 @@ struct PropertyFixturesTests {
     (.bank, "0 :read nil → {a 10, b 10}\n1 :transfer {} → ?\n1 :read nil → {a 9, b 11}"),
   ]
 
-  @Test("its sound neighbour is not", arguments: sound.indices)
-  func keeps(index: Int) throws {
-    let (property, story) = Self.sound[index]
-    let history = try History.sequence(story)
+  @Test("similar valid histories pass", arguments: valid.indices)
+  func validHistoryPasses(index: Int) throws {
+    let (property, operations) = Self.valid[index]
+    let history = try History.sequence(operations)
     let verdict = check(history, as: property)
     #expect(verdict.exitCode == 0, "\(verdict)")
-    #expect(Property(spokenOfBy: history) == property)
+    #expect(ConsistencyProperty(inferredFrom: history) == property)
   }
 
-  @Test("two adds against real time are found though no read is late")
+  @Test("a concurrent read that sees only the later of two adds is a violation")
   func twoAdds() throws {
-    let history = try History.story(
+    let history = try History.fromLog(
       """
       2 :invoke :read nil
       0 :invoke :add 1
@@ -113,7 +113,7 @@ struct PropertyFixturesTests {
     #expect("\(check(history))".contains("the later of two adds without the earlier"))
   }
 
-  @Test("keys are objects of their own, and the witness names the broken one")
+  @Test("keys are checked independently, and the witness names the failing key")
   func keys() throws {
     var recorder = HistoryRecorder()
     for (key, value) in [("x", 1), ("y", 2)] as [(String, Int64)] {
@@ -133,7 +133,7 @@ struct PropertyFixturesTests {
 
   @Test("a budget too small is undecided and exits with 2")
   func undecided() throws {
-    let history = try History.story(
+    let history = try History.fromLog(
       (0..<12).map { "\($0) :invoke :write \($0)" }.joined(separator: "\n") + "\n"
         + (0..<12).map { "\($0) :ok :write \($0)" }.joined(separator: "\n")
         + "\n99 :invoke :read nil\n99 :ok :read 77")
@@ -145,7 +145,7 @@ struct PropertyFixturesTests {
     #expect(check(history).exitCode == 1)
   }
 
-  @Test("a file that is no history exits with 2")
+  @Test("an unparsable history exits with 2")
   func unreadable() {
     #expect(check(Array("no history".utf8)).exitCode == 2)
     #expect(check(Array("{:process 0 :type :invoke :f :dance}".utf8)).exitCode == 2)

@@ -7,50 +7,55 @@ import Testing
 
 @testable import SimulatedWorld
 
-@Suite("What clients that coordinate may rely on")
+@Suite("Guarantees of watches, leases and locks")
 struct CoordinationTests {
   private func time(_ milliseconds: UInt64) -> Instant {
     Instant(nanoseconds: milliseconds * 1_000_000)
   }
 
   @Test(
-    "a lease that ends before its time is noticed, also when its holder hears late of a renewal")
-  func early() throws {
-    var promises = LeasePromises(driftMost: 0)
-    try promises.promised(1, 1000, since: time(100))
-    try promises.ended(1, at: time(1100))
-    try promises.promised(2, 1000, since: time(100))
-    #expect(throws: Violation.self) { try promises.ended(2, at: time(1099)) }
-    try promises.ended(3, at: time(2000))
-    #expect(throws: Violation.self) { try promises.promised(3, 1000, since: time(1500)) }
+    "early lease expiry is detected, even if the renewal is acknowledged afterwards")
+  func earlyExpiry() throws {
+    var checker = LeaseExpiryChecker(maxDrift: 0)
+    try checker.recordRenewal(1, 1000, since: time(100))
+    try checker.recordExpiry(1, at: time(1100))
+    try checker.recordRenewal(2, 1000, since: time(100))
+    #expect(throws: SimulationViolation.self) { try checker.recordExpiry(2, at: time(1099)) }
+    try checker.recordExpiry(3, at: time(2000))
+    #expect(throws: SimulationViolation.self) {
+      try checker.recordRenewal(3, 1000, since: time(1500))
+    }
   }
 
   @Test(
-    "clients of a calm cluster use watches, leases and locks, and hear nothing wrong", .optimized)
+    "fault-free runs exercise watches, leases and locks without violations", .optimized)
   func calm() throws {
-    var tally = Tally()
+    var statistics = SimulationStatistics()
     for seed in 1...12 as ClosedRange<UInt64> {
       let report = Simulation(seed: seed, nodes: 3, profile: .calm).run()
       #expect(report.violation == nil, "\(seed)")
-      tally += report.tally
+      statistics += report.tally
     }
-    #expect(tally.revisionsWatched > 0 && tally.watchesResumed > 0)
-    #expect(tally.leasesEnded > 0 && tally.locks > 0)
-    #expect(tally.serviceLocks > 0 && tally.sessionUses > 0 && tally.leadersObserved > 0)
-    #expect(tally.leaderBatches > 0)
+    #expect(statistics.revisionsWatched > 0 && statistics.watchesResumed > 0)
+    #expect(statistics.leasesEnded > 0 && statistics.locks > 0)
+    #expect(
+      statistics.serviceLocks > 0 && statistics.sessionUses > 0 && statistics.leadersObserved > 0)
+    #expect(statistics.leaderBatches > 0)
   }
 
   // Some mutants are killed only in these situations, so the seeds must keep reaching them.
   @Test("faulty runs reach the situations that random faults alone rarely produce", .optimized)
   func coverage() throws {
-    var tally = Tally()
+    var statistics = SimulationStatistics()
     for seed in 1...100 as ClosedRange<UInt64> {
       let report = Simulation(seed: seed, nodes: 3, profile: .members).run()
       #expect(report.violation == nil, "\(seed)")
-      tally += report.tally
+      statistics += report.tally
     }
-    #expect(tally.movesInterrupted > 0)
-    #expect(tally.staleReadsWithoutLeader > 0 && tally.staleReads > tally.staleReadsWithoutLeader)
-    #expect(tally.changesWithFailedNodes > 0 && tally.demotionsRejected > 0)
+    #expect(statistics.movesInterrupted > 0)
+    #expect(
+      statistics.staleReadsWithoutLeader > 0
+        && statistics.staleReads > statistics.staleReadsWithoutLeader)
+    #expect(statistics.changesWithFailedNodes > 0 && statistics.demotionsRejected > 0)
   }
 }

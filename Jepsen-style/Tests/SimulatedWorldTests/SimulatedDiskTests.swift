@@ -27,8 +27,8 @@ struct SimulatedDiskTests {
       try file.sync()
       try disk.syncDirectory("")
       try file.write(bytes(2, 8192), at: 4096)
-      var dice = Dice(seed: seed)
-      disk.revive(afterPowerLoss: &dice)
+      var random = SeededRandom(seed: seed)
+      disk.restart(afterPowerLoss: &random)
       let found = try content(disk, "a")
       #expect(found.count == 20_000)
       #expect(found[..<4096].allSatisfy { $0 == 1 } && found[12_288...].allSatisfy { $0 == 1 })
@@ -36,7 +36,7 @@ struct SimulatedDiskTests {
     }
   }
 
-  @Test("an unsynced write comes back whole, torn and not at all; never as something else")
+  @Test("after power loss an unsynced write is complete, torn or lost")
   func unsynced() throws {
     var counts: Set<Int> = []
     for seed in 0..<200 as Range<UInt64> {
@@ -46,8 +46,8 @@ struct SimulatedDiskTests {
       try file.sync()
       try disk.syncDirectory("")
       try file.write(bytes(2, 8192), at: 0)
-      var dice = Dice(seed: seed)
-      disk.revive(afterPowerLoss: &dice)
+      var random = SeededRandom(seed: seed)
+      disk.restart(afterPowerLoss: &random)
       counts.insert(try content(disk, "a").filter { $0 == 2 }.count)
     }
     #expect(counts.contains(0) && counts.contains(4096) && counts.contains(8192))
@@ -62,8 +62,8 @@ struct SimulatedDiskTests {
       _ = try disk.create("old")
       try disk.syncDirectory("")
       try disk.rename("old", to: "new")
-      var dice = Dice(seed: seed)
-      disk.revive(afterPowerLoss: &dice)
+      var random = SeededRandom(seed: seed)
+      disk.restart(afterPowerLoss: &random)
       let names = try disk.list("")
       #expect(names == ["old"] || names == ["new"])
       survivals.insert(names == ["new"])
@@ -71,112 +71,112 @@ struct SimulatedDiskTests {
     #expect(survivals.count == 2)
   }
 
-  @Test("a process that dies loses nothing that it wrote; its machine goes on")
+  @Test("a process crash loses no written data")
   func kill() throws {
     let disk = SimulatedDisk()
     let file = try disk.create("a")
     try file.write(bytes(3, 100), at: 0)
-    disk.die()
-    #expect(throws: FileFault.self) { try file.sync() }
-    disk.revive()
+    disk.crash()
+    #expect(throws: FileSystemError.self) { try file.sync() }
+    disk.restart()
     #expect(try content(disk, "a") == Array(bytes(3, 100)))
   }
 
   @Test("a machine dies in the middle of a call, and every later call fails")
-  func dies() throws {
+  func crashDuringCall() throws {
     let disk = SimulatedDisk()
     let file = try disk.create("a")
-    disk.die(after: 1)
+    disk.crash(after: 1)
     try file.write(bytes(1, 10), at: 0)
-    #expect(throws: FileFault.self) { try file.sync() }
+    #expect(throws: FileSystemError.self) { try file.sync() }
     #expect(disk.isDown)
-    #expect(throws: FileFault.self) { _ = try disk.open("a") }
+    #expect(throws: FileSystemError.self) { _ = try disk.open("a") }
   }
 
-  @Test("a full disk takes what fits and says so; rewriting inside a file needs no space")
+  @Test("a full disk rejects growth but allows overwrites")
   func full() throws {
     let disk = SimulatedDisk()
     let file = try disk.create("a")
     try file.allocate(8192)
     disk.capacity = disk.used
     try file.write(bytes(1, 8192), at: 0)
-    #expect(throws: FileFault.noSpace(path: "a")) { try file.write(bytes(1, 1), at: 8192) }
+    #expect(throws: FileSystemError.noSpace(path: "a")) { try file.write(bytes(1, 1), at: 8192) }
     #expect(try disk.freeSpace() == 0)
     disk.capacity = .max
     try file.write(bytes(1, 1), at: 8192)
   }
 
-  @Test("a sector decays in its own way, and only that sector; writing it anew heals it")
-  func decay() throws {
-    let disk = SimulatedDisk(Tear(), remembers: true)
+  @Test("each kind of corruption affects one sector, and a rewrite repairs it")
+  func corruption() throws {
+    let disk = SimulatedDisk(TornWriteOptions(), keepsPreviousSectors: true)
     let file = try disk.create("a")
     try file.write(bytes(1, 12_288), at: 0)
     try file.write(bytes(2, 4096), at: 4096)
     try file.write(bytes(3, 4096), at: 8192)
     let inode = try #require(disk.inode("a"))
-    var dice = Dice(seed: 1)
-    #expect(inode.decay(1, .stale, from: 0, &dice))
+    var random = SeededRandom(seed: 1)
+    #expect(inode.corrupt(1, .stale, from: 0, &random))
     #expect(try file.read(4096, at: 4096) == Array(bytes(1, 4096)), "what stood there before")
-    #expect(inode.decay(1, .misdirected, from: 2, &dice))
+    #expect(inode.corrupt(1, .misdirected, from: 2, &random))
     #expect(try file.read(4096, at: 4096) == Array(bytes(3, 4096)), "what was meant for another")
-    #expect(inode.decay(2, .rot, from: 0, &dice))
+    #expect(inode.corrupt(2, .rot, from: 0, &random))
     #expect(try file.read(4096, at: 8192) != Array(bytes(3, 4096)))
-    #expect(inode.decay(0, .unreadable, from: 0, &dice))
-    #expect(throws: FileFault.io(path: "a", operation: "pread", code: 5)) {
+    #expect(inode.corrupt(0, .unreadable, from: 0, &random))
+    #expect(throws: FileSystemError.io(path: "a", operation: "pread", code: 5)) {
       try file.read(1, at: 4095)
     }
     #expect(try file.read(1, at: 4096) == [3])
-    #expect(inode.decayed == [0, 1, 2])
+    #expect(inode.corruptSectors == [0, 1, 2])
     try file.write(bytes(9, 4096), at: 0)
     #expect(try file.read(4096, at: 0) == Array(bytes(9, 4096)))
-    #expect(inode.decayed == [1, 2])
+    #expect(inode.corruptSectors == [1, 2])
   }
 
-  @Test("a lie is forgiven by the next honest sync, and found out by a loss of power")
-  func lies() throws {
-    for isHonestInTime in [true, false] {
-      let disk = SimulatedDisk(Tear(percent: 100, isFine: false))
+  @Test("an ignored sync loses data on power loss unless a real sync follows")
+  func ignoredSync() throws {
+    for syncsBeforePowerLoss in [true, false] {
+      let disk = SimulatedDisk(TornWriteOptions(percent: 100, tearsWithinSectors: false))
       let file = try disk.create("a")
       try file.write(bytes(1, 4096), at: 0)
       try file.sync()
       try disk.syncDirectory("")
-      disk.lies = true
+      disk.ignoresSyncs = true
       try file.write(bytes(2, 4096), at: 0)
       try file.sync()
-      #expect(disk.isLiedAbout)
-      disk.lies = false
-      if isHonestInTime { try file.sync() }
-      #expect(disk.isLiedAbout != isHonestInTime)
-      var forgotten = 0
-      for seed in 0..<20 as Range<UInt64> where !isHonestInTime || seed == 0 {
-        var dice = Dice(seed: seed)
-        disk.revive(afterPowerLoss: &dice)
-        if try content(disk, "a") != Array(bytes(2, 4096)) { forgotten += 1 }
+      #expect(disk.hasIgnoredSync)
+      disk.ignoresSyncs = false
+      if syncsBeforePowerLoss { try file.sync() }
+      #expect(disk.hasIgnoredSync != syncsBeforePowerLoss)
+      var lostWrites = 0
+      for seed in 0..<20 as Range<UInt64> where !syncsBeforePowerLoss || seed == 0 {
+        var random = SeededRandom(seed: seed)
+        disk.restart(afterPowerLoss: &random)
+        if try content(disk, "a") != Array(bytes(2, 4096)) { lostWrites += 1 }
         try file.write(bytes(1, 4096), at: 0)
         try file.sync()
-        disk.lies = true
+        disk.ignoresSyncs = true
         try file.write(bytes(2, 4096), at: 0)
         try file.sync()
-        disk.lies = false
+        disk.ignoresSyncs = false
       }
-      #expect((forgotten == 0) == isHonestInTime)
+      #expect((lostWrites == 0) == syncsBeforePowerLoss)
     }
   }
 
-  @Test("a failing write fails once, and says so")
+  @Test("an injected write error occurs once")
   func failingWrite() throws {
     let disk = SimulatedDisk()
     let file = try disk.create("a")
     disk.failsNextWrite = true
-    #expect(throws: FileFault.self) { try file.write(bytes(1, 10), at: 0) }
+    #expect(throws: FileSystemError.self) { try file.write(bytes(1, 10), at: 0) }
     try file.write(bytes(1, 10), at: 0)
     #expect(disk.counts[.writeError] == 1)
   }
 
   @Test(
-    "pitfall 52: no process that dies at any step, and no power after it, takes what was synced",
+    "pitfall 52: synced data survives a crash at any step followed by power loss",
     .optimized)
-  func secondDeath() {
-    #expect(SecondDeath.search() == nil)
+  func doubleCrash() {
+    #expect(DoubleCrashSearch.search() == nil)
   }
 }

@@ -6,9 +6,9 @@ import Testing
 
 @testable import SimulatedWorld
 
-@Suite("Whole worlds")
+@Suite("Whole-cluster simulation")
 struct SimulationTests {
-  @Test("one seed makes one run", arguments: [2, 18_446_744_073_709_551_615] as [UInt64])
+  @Test("the same seed gives the same run", arguments: [2, 18_446_744_073_709_551_615] as [UInt64])
   func deterministic(seed: UInt64) {
     let (first, second) = (Simulation(seed: seed).run(), Simulation(seed: seed).run())
     #expect(first.hash == second.hash)
@@ -17,11 +17,11 @@ struct SimulationTests {
     #expect(first.hash != Simulation(seed: seed ^ 1).run().hash)
   }
 
-  @Test("being watched changes nothing")
-  func watched() {
+  @Test("tracing does not change a run")
+  func traced() {
     var lines = 0
-    let watched = Simulation(seed: 9).run { _ in lines += 1 }
-    #expect(watched.hash == Simulation(seed: 9).run().hash)
+    let traced = Simulation(seed: 9).run { _ in lines += 1 }
+    #expect(traced.hash == Simulation(seed: 9).run().hash)
     #expect(lines > 100)
   }
 
@@ -29,25 +29,25 @@ struct SimulationTests {
   func calm() {
     let report = Simulation(seed: 3, nodes: 3, profile: .calm).run()
     #expect(report.violation == nil)
-    // Whoever does not belong to the quorum that goes on loses power, and its clients ask others;
-    // nothing else happens.
+    // The only expected faults: nodes outside the final surviving quorum lose power, and their
+    // clients retry elsewhere.
     let expected: [FaultClass] = [.powerLoss, .retry]
     #expect(
       FaultClass.allCases.allSatisfy { report.tally.faults[$0] == 0 || expected.contains($0) })
-    // A second one when the leader is not among the quorum that goes on.
+    // A second election occurs if the leader is outside the surviving quorum.
     #expect(report.tally.elections <= 2)
-    // What that election refused, and old revisions that were compacted, is honest and no answer.
+    // Requests rejected during that election and reads of compacted revisions fail legitimately.
     #expect(report.tally.answered * 100 >= report.tally.operations * 95)
   }
 
-  @Test("every profile keeps every promise", .optimized, arguments: Profile.allCases)
-  func promises(profile: Profile) {
+  @Test("no fault profile causes a violation", .optimized, arguments: FaultProfile.allCases)
+  func invariants(profile: FaultProfile) {
     let simulation = Simulation(seed: 4, nodes: 3, profile: profile)
     let report = simulation.run()
     #expect(report.violation == nil, "\(simulation.replay)")
   }
 
-  @Test("one node alone is a cluster too, and so are seven", arguments: [1, 2, 7])
+  @Test("clusters of one, two and seven nodes work", arguments: [1, 2, 7])
   func sizes(nodes: Int) {
     let simulation = Simulation(seed: 5, nodes: nodes)
     let report = simulation.run()
@@ -55,18 +55,18 @@ struct SimulationTests {
     #expect(report.tally.answered > 0)
   }
 
-  @Test("seeds that once found a bug find none", .optimized, arguments: Regression.seeds)
-  func regressions(_ regression: Regression) {
+  @Test("seeds that once found a bug find none", .optimized, arguments: RegressionSeed.seeds)
+  func regressions(_ regression: RegressionSeed) {
     let simulation = Simulation(
       seed: regression.seed, nodes: regression.nodes, profile: regression.profile)
     let report = simulation.run()
     #expect(report.violation == nil, "\(simulation.replay)")
   }
 
-  // All of them are demanded of longer runs, which are for release builds (RunCommand).
-  @Test("over a few seeds most of what could happen did", .optimized)
+  // Full fault coverage is required only of longer runs in release builds (`RunCommand`).
+  @Test("a few seeds cover most fault classes", .optimized)
   func coverage() {
-    var total = Tally()
+    var total = SimulationStatistics()
     for seed in 1...3 as ClosedRange<UInt64> {
       total += Simulation(seed: seed, nodes: 3, profile: .swarm).run().tally
       total += Simulation(seed: seed, nodes: 3, profile: .disks).run().tally
@@ -76,29 +76,29 @@ struct SimulationTests {
     #expect(total.installs > 0 && total.unknown > 0)
   }
 
-  @Test("disks that lie about their syncs are found out", .optimized)
+  @Test("disks that ignore syncs are detected", .optimized)
   func lyingDisks() {
     let isFound = (1...10 as ClosedRange<UInt64>).contains { seed in
       var simulation = Simulation(seed: seed, nodes: 3, profile: .disks)
-      simulation.disksLie = true
+      simulation.disksIgnoreSyncs = true
       return simulation.run().violation != nil
     }
     #expect(isFound)
   }
 }
 
-/// A seed that once found a bug; Jepsen-style/regression-seeds.txt says which.
-struct Regression: Sendable, CustomTestStringConvertible {
+/// A seed that once found a bug. The bugs are listed in Jepsen-style/regression-seeds.txt.
+struct RegressionSeed: Sendable, CustomTestStringConvertible {
   let seed: UInt64
   let nodes: Int
-  let profile: Profile
+  let profile: FaultProfile
 
   var testDescription: String { "seed \(seed), \(nodes) nodes, \(profile.rawValue)" }
 
   static let seeds = [
-    Regression(seed: 130, nodes: 3, profile: .disks),
-    Regression(seed: 1731, nodes: 5, profile: .swarm),
-    Regression(seed: 1_015_790, nodes: 3, profile: .swarm),
-    Regression(seed: 3_005_899, nodes: 3, profile: .swarm),
+    RegressionSeed(seed: 130, nodes: 3, profile: .disks),
+    RegressionSeed(seed: 1731, nodes: 5, profile: .swarm),
+    RegressionSeed(seed: 1_015_790, nodes: 3, profile: .swarm),
+    RegressionSeed(seed: 3_005_899, nodes: 3, profile: .swarm),
   ]
 }

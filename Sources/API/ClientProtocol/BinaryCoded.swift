@@ -1,23 +1,22 @@
 public import BinaryCodec
 
-/// A value with one binary form that starts with a version byte: it stands in the log and travels
-/// between nodes, so a node that meets a version or a code it does not know refuses the whole
-/// value.
+/// A value with a canonical binary encoding that starts with a version byte. Encoded values are
+/// stored in the log and sent between nodes, so an unknown version or code fails the whole decode.
 ///
 /// Equal values have equal bytes. Integers are little-endian; docs/internals/WIRE-FORMAT.md lists
 /// the fields.
 public protocol BinaryCoded {
   /// Appends the value without its version.
   func write(to writer: inout ByteWriter)
-  /// Reads what `write` wrote. Any bytes may come: lengths, counts and nesting are bounded,
-  /// nothing traps.
-  init(from reader: inout ByteReader) throws(DecodingFault)
-  /// About how many bytes `write` appends; a hint that spares the buffer from growing.
+  /// Decodes the output of `write`. The input is untrusted: lengths, counts and nesting are
+  /// bounded, and decoding never traps.
+  init(from reader: inout ByteReader) throws(BinaryDecodingError)
+  /// The approximate number of bytes that `write` appends, used to reserve buffer capacity.
   var encodedSize: Int { get }
 }
 
 extension BinaryCoded {
-  /// The version byte and the value.
+  /// Returns the version byte followed by the encoded value.
   public func encoded() -> [UInt8] {
     var writer = ByteWriter(capacity: 1 + encodedSize)
     writer.write(Limits.formatVersion)
@@ -25,8 +24,8 @@ extension BinaryCoded {
     return writer.bytes
   }
 
-  /// The value that exactly these bytes stand for; keys and values share their buffer.
-  public init(decoding bytes: Bytes) throws(DecodingFault) {
+  /// Decodes a value, rejecting trailing bytes. Decoded keys and values share the input buffer.
+  public init(decoding bytes: Bytes) throws(BinaryDecodingError) {
     var reader = ByteReader(bytes)
     let version = try reader.readUInt8()
     guard version == Limits.formatVersion else {
@@ -38,18 +37,17 @@ extension BinaryCoded {
   }
 }
 
-/// Enumerations whose cases have fixed numbers in the binary form, whatever their order in the
-/// source.
-protocol Coded: CaseIterable {
+/// An enum whose cases have fixed one-byte wire codes, independent of their order in the source.
+protocol ByteCodedEnum: CaseIterable {
   var code: UInt8 { get }
-  /// What the number is called in a refusal.
+  /// The name of the code in decoding errors.
   static var codeName: String { get }
 }
 
-extension Coded {
+extension ByteCodedEnum {
   func write(to writer: inout ByteWriter) { writer.write(code) }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     guard let value = Self.allCases.first(where: { $0.code == code }) else {
       throw .unknown(Self.codeName, value: UInt64(code))

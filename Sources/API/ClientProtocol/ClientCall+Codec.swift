@@ -13,15 +13,15 @@ extension ClientCall: BinaryCoded {
     static let raiseLevel: UInt8 = 8
     static let watch: UInt8 = 9
     static let awaitChange: UInt8 = 10
-    static let examine: UInt8 = 11
-    /// The caller comes first, and then the request.
-    static let onBehalf: UInt8 = 12
-    static let services: UInt8 = 32
+    static let stateQuery: UInt8 = 11
+    /// Followed by the encoded caller, then the request.
+    static let withCaller: UInt8 = 12
+    static let serviceAddresses: UInt8 = 32
   }
 
   public var encodedSize: Int {
-    let extra = caller.map { 1 + $0.encodedSize } ?? 0
-    return extra + requestSize
+    let callerSize = caller.map { 1 + $0.encodedSize } ?? 0
+    return callerSize + requestSize
   }
 
   private var requestSize: Int {
@@ -30,7 +30,7 @@ extension ClientCall: BinaryCoded {
     case .read(let query, _): 15 + query.encodedSize
     case .transferLeadership, .takeSnapshot, .clusterStatus, .membership, .raiseLevel: 23
     case .changeMembership(let change): 15 + change.encodedSize
-    case .examine(let question, _): 15 + question.encodedSize
+    case .examine(let stateQuery, _): 15 + stateQuery.encodedSize
     case .services: 256
     case .watch(let query): 40 + query.range.encodedSize
     case .awaitChange(let query, _): 23 + query.encodedSize
@@ -41,7 +41,7 @@ extension ClientCall: BinaryCoded {
     writer.write(timeoutMilliseconds)
     writer.write(optional: minIndex) { $0.write($1.number) }
     if let caller {
-      writer.write(Code.onBehalf)
+      writer.write(Code.withCaller)
       caller.write(to: &writer)
     }
     switch request {
@@ -61,10 +61,10 @@ extension ClientCall: BinaryCoded {
       writer.write(Code.changeMembership)
       change.write(to: &writer)
     case .membership: writer.write(Code.membership)
-    case .examine(let question, let consistency):
-      writer.write(Code.examine)
+    case .examine(let stateQuery, let consistency):
+      writer.write(Code.stateQuery)
       writer.write(consistency.rawValue)
-      question.write(to: &writer)
+      stateQuery.write(to: &writer)
     case .watch(let query):
       writer.write(Code.watch)
       query.write(to: &writer)
@@ -72,21 +72,21 @@ extension ClientCall: BinaryCoded {
       writer.write(Code.awaitChange)
       query.write(to: &writer)
       writer.write(after.number)
-    case .services(let question):
-      writer.write(Code.services)
-      question.write(to: &writer)
+    case .services(let stateQuery):
+      writer.write(Code.serviceAddresses)
+      stateQuery.write(to: &writer)
     case .raiseLevel(let level):
       writer.write(Code.raiseLevel)
       writer.write(optional: level) { $0.write($1.number) }
     }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let timeout = try reader.readUInt32()
     let minIndex = try reader.readBool() ? LogIndex(try reader.readUInt64()) : nil
     var code = try reader.readUInt8()
     var caller: Caller?
-    if code == Code.onBehalf {
+    if code == Code.withCaller {
       caller = try Caller(from: &reader)
       code = try reader.readUInt8()
     }
@@ -97,7 +97,7 @@ extension ClientCall: BinaryCoded {
 
   private static func readConsistency(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> Consistency {
+  ) throws(BinaryDecodingError) -> Consistency {
     let code = try reader.readUInt8()
     guard let consistency = Consistency(rawValue: code) else {
       throw .unknown("consistency", value: UInt64(code))
@@ -107,15 +107,15 @@ extension ClientCall: BinaryCoded {
 
   private static func readRequest(
     _ code: UInt8, from reader: inout ByteReader
-  ) throws(DecodingFault) -> ClientRequest {
+  ) throws(BinaryDecodingError) -> ClientRequest {
     switch code {
     case Code.write: return .write(try reader.readSized(limit: Limits.bytes))
     case Code.read:
       let consistency = try readConsistency(from: &reader)
       return .read(try RangeQuery(from: &reader), consistency)
-    case Code.examine:
+    case Code.stateQuery:
       let consistency = try readConsistency(from: &reader)
-      return .examine(try Examination(from: &reader), consistency)
+      return .examine(try StateQuery(from: &reader), consistency)
     case Code.transferLeadership:
       return .transferLeadership(
         to: try reader.readBool() ? NodeID(try reader.readUInt64()) : nil)
@@ -128,8 +128,8 @@ extension ClientCall: BinaryCoded {
       let query = try RangeQuery(from: &reader)
       return .awaitChange(query, after: Revision(try reader.readUInt64()))
     case Code.raiseLevel:
-      return .raiseLevel(to: try reader.readBool() ? Level(try reader.readUInt8()) : nil)
-    case Code.services: return .services(try ServiceQuestion(from: &reader))
+      return .raiseLevel(to: try reader.readBool() ? FeatureLevel(try reader.readUInt8()) : nil)
+    case Code.serviceAddresses: return .services(try ServiceAddressRequest(from: &reader))
     default: throw .unknown("request", value: UInt64(code))
     }
   }

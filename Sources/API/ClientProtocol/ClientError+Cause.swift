@@ -25,7 +25,7 @@ extension ClientError.Cause {
   /// only the message carries it. Servers must keep these phrases.
   package init?(decoding message: String, code: ClientError.Code) {
     switch code {
-    case .stopping where message.contains(NodeStatus.supersededRemark): self = .superseded
+    case .stopping where message.contains(NodeStatus.supersededWarning): self = .superseded
     case .badRequest where message.contains("speaks TLS"): self = .tlsRequired
     case .badRequest where message.contains("Idempotency-Key"),
       .overloaded where message.contains("Idempotency-Key"):
@@ -33,7 +33,7 @@ extension ClientError.Cause {
     case .notFound where message.contains("no such path"): self = .unknownRoute
     case _ where message.hasPrefix("cannot verify the credentials"): self = .credentialsUnverified
     case _ where message.hasPrefix("this node requires a client certificate"): self = .tlsRejected
-    default: return nil
+    case _: return nil
     }
   }
 }

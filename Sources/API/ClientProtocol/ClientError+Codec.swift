@@ -15,7 +15,7 @@ extension ClientError: BinaryCoded {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try Code(from: &reader)
     let outcome = try Outcome(from: &reader)
     let retryable = try reader.readBool()
@@ -31,7 +31,7 @@ extension ClientError: BinaryCoded {
   }
 }
 
-extension ClientError.Code: Coded {
+extension ClientError.Code: ByteCodedEnum {
   static let codeName = "error code"
 
   var code: UInt8 {
@@ -71,7 +71,7 @@ extension ClientError.Code: Coded {
   }
 }
 
-extension ClientError.Outcome: Coded {
+extension ClientError.Outcome: ByteCodedEnum {
   static let codeName = "error outcome"
 
   var code: UInt8 {

@@ -1,8 +1,8 @@
 public import RaftTypes
 
-/// A refusal or failure, with an honest promise about the request's effect.
+/// A rejected or failed request, including whether the request took effect.
 public struct ClientError: Error, Hashable, Sendable {
-  /// What went wrong; the raw value is its name in JSON.
+  /// The kind of error. The raw value is the name used in JSON.
   public enum Code: String, CaseIterable, Hashable, Sendable {
     case notLeader = "not_leader"
     case noQuorum = "no_quorum"
@@ -36,7 +36,7 @@ public struct ClientError: Error, Hashable, Sendable {
     case methodNotAllowed = "method_not_allowed"
     case internalError = "internal_error"
   }
-  /// What became of the request. `notApplied` is a promise: it is never found applied later.
+  /// Whether the request took effect. `notApplied` guarantees that it will never be applied later.
   public enum Outcome: String, CaseIterable, Hashable, Sendable {
     case notApplied = "not_applied"
     case applied = "applied"
@@ -46,12 +46,12 @@ public struct ClientError: Error, Hashable, Sendable {
   public let code: Code
   /// Declared after `code`, where it occupies padding.
   private var annotation = Annotation()
-  /// One sentence that says what to do.
+  /// A one-sentence explanation for the user, including the next step.
   public let message: String
   public let outcome: Outcome
   /// Whether the same request may succeed if it is sent again later.
   public let retryable: Bool
-  /// The leader, when the answering node knows one.
+  /// The current leader, if known to the responding node.
   public let leader: LeaderHint?
 
   public init(
@@ -83,23 +83,23 @@ public struct ClientError: Error, Hashable, Sendable {
     func hash(into _: inout Hasher) {}
   }
 
-  /// Unlike an outage, this does not end by itself.
+  /// The node is not a cluster member. Unlike an outage, this needs operator action.
   package static let notMember = ClientError(
     .stopping, "this node was removed from the cluster, or has not been added; use another node",
     outcome: .notApplied, retryable: true)
 
   /// A restarted node cannot open a watch yet. `WatchSubscription` waits and tries again.
-  package static let rewound = ClientError(
+  package static let replayingLog = ClientError(
     .starting, "this node has restarted and is still applying its log; retry, or use another node",
     outcome: .notApplied, retryable: true)
 
-  /// Input that no retry can make valid.
+  /// Returns a non-retryable error for invalid input.
   package static func badRequest(_ message: String) -> ClientError {
     ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
   }
 }
 
-/// Where the leader can be reached.
+/// The leader's ID and client address.
 public struct LeaderHint: Hashable, Sendable {
   public let id: NodeID
   /// `host:port` for clients.

@@ -14,8 +14,8 @@ extension ClientReply: BinaryCoded {
     static let watching: UInt8 = 9
     static let changes: UInt8 = 10
     static let progress: UInt8 = 11
-    static let found: UInt8 = 12
-    static let services: UInt8 = 32
+    static let stateQueryResult: UInt8 = 12
+    static let serviceAddresses: UInt8 = 32
   }
 
   public var encodedSize: Int {
@@ -23,7 +23,7 @@ extension ClientReply: BinaryCoded {
     case .written(let result): 33 + result.encodedSize
     case .range(let result): 33 + result.encodedSize
     case .transferred, .snapshotTaken, .levelRaised, .watching, .progress: 57
-    case .found(let finding): 33 + finding.encodedSize
+    case .found(let queryResult): 33 + queryResult.encodedSize
     case .services: 1024
     case .changes(let revisions): 33 + revisions.encodedSize
     case .status(let status): 33 + status.encodedSize
@@ -58,12 +58,12 @@ extension ClientReply: BinaryCoded {
     case .membership(let view):
       writer.write(Code.membership)
       view.write(to: &writer)
-    case .found(let finding):
-      writer.write(Code.found)
-      finding.write(to: &writer)
-    case .services(let answer):
-      writer.write(Code.services)
-      answer.write(to: &writer)
+    case .found(let queryResult):
+      writer.write(Code.stateQueryResult)
+      queryResult.write(to: &writer)
+    case .services(let response):
+      writer.write(Code.serviceAddresses)
+      response.write(to: &writer)
     case .watching(let revision):
       writer.write(Code.watching)
       writer.write(revision.number)
@@ -82,14 +82,14 @@ extension ClientReply: BinaryCoded {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
-    let stamp = ReplyStamp(
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let header = ReplyHeader(
       node: NodeID(try reader.readUInt64()), term: Term(try reader.readUInt64()),
       index: LogIndex(try reader.readUInt64()), revision: Revision(try reader.readUInt64()))
-    self.init(stamp: stamp, body: try Self.readBody(from: &reader))
+    self.init(stamp: header, body: try Self.readBody(from: &reader))
   }
 
-  private static func readBody(from reader: inout ByteReader) throws(DecodingFault) -> Body {
+  private static func readBody(from reader: inout ByteReader) throws(BinaryDecodingError) -> Body {
     let code = try reader.readUInt8()
     switch code {
     case Code.written: return .written(try CommandResult(from: &reader))
@@ -101,13 +101,13 @@ extension ClientReply: BinaryCoded {
       return .snapshotTaken(position, bytes: try reader.readUInt64())
     case Code.status: return .status(try ClusterStatus(from: &reader))
     case Code.membership: return .membership(try MembershipView(from: &reader))
-    case Code.found: return .found(try Finding(from: &reader))
+    case Code.stateQueryResult: return .found(try StateQueryResult(from: &reader))
     case Code.watching: return .watching(from: Revision(try reader.readUInt64()))
     case Code.changes: return .changes(try [RevisionEvents](from: &reader))
     case Code.progress: return .progress(Revision(try reader.readUInt64()))
-    case Code.levelRaised: return .levelRaised(Level(try reader.readUInt8()))
+    case Code.levelRaised: return .levelRaised(FeatureLevel(try reader.readUInt8()))
     case Code.failed: return .failed(try ClientError(from: &reader))
-    case Code.services: return .services(try ServiceAnswer(from: &reader))
+    case Code.serviceAddresses: return .services(try ServiceAddressResponse(from: &reader))
     default: throw .unknown("reply", value: UInt64(code))
     }
   }

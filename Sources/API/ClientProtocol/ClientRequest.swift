@@ -5,54 +5,56 @@ public import RaftTypes
 public enum Consistency: UInt8, Hashable, Sendable {
   /// Sees every write acknowledged before the read began (ReadIndex, §6.4).
   case linearizable = 0
-  /// The same while clocks keep their bound: the leader trusts its lease. Off unless configured.
+  /// Served under the leader lease; linearizable as long as clock drift stays within its bound.
+  /// Disabled by default.
   case lease = 1
-  /// Whatever this node has applied.
+  /// Served from this node's applied state, which may lag behind the leader.
   case stale = 2
 }
 
-/// What a client asks of the node it is connected to, once its bytes are understood and within
-/// limits.
+/// A parsed and size-checked client request, independent of the wire protocol.
 public enum ClientRequest: Hashable, Sendable {
   /// An encoded `Command`: encoded once, where the request was parsed.
   case write(Bytes)
   case read(RangeQuery, Consistency)
-  /// Hand leadership to `to`, or to the best follower.
+  /// Transfers leadership to the given node, or to the best follower if nil.
   case transferLeadership(to: NodeID?)
-  /// Propose a snapshot mark now and answer when this node has written the snapshot.
+  /// Proposes a snapshot mark entry and responds once this node has written the snapshot.
   case takeSnapshot
   case clusterStatus
-  /// Answered once the first configuration of the change is committed; what follows is the leader's
-  /// own to do, and `membership` shows it.
+  /// Responds once the first configuration entry of the change is committed. The leader performs
+  /// any remaining steps by itself; `membership` shows their progress.
   case changeMembership(MembershipChange)
-  /// Who belongs to the cluster, as the leader sees it.
+  /// Reads the leader's view of the cluster membership.
   case membership
-  /// Raise the cluster to this level, or to the leader's newest.
-  case raiseLevel(to: Level?)
-  /// Read what the state has beside the keys.
-  case examine(Examination, Consistency)
-  /// Changes as they come. Followed, never forwarded: any node can tell them.
+  /// Raises the cluster's feature level to the given one, or to the leader's newest if nil.
+  case raiseLevel(to: FeatureLevel?)
+  /// A read-only query other than a key range.
+  case examine(StateQuery, Consistency)
+  /// Subscribes to key changes. Never forwarded, because any node can serve a watch.
   case watch(WatchQuery)
-  /// One key, once it has changed after a revision. Followed, too.
+  /// Long poll: reads one key once it has changed after the given revision. Served locally, like a
+  /// watch.
   case awaitChange(RangeQuery, after: Revision)
-  /// What the leader knows of the service addresses.
-  case services(ServiceQuestion)
+  /// A request to the leader about service addresses.
+  case services(ServiceAddressRequest)
 }
 
-/// A request, and what it demands of the node that answers it.
+/// A client request with its timeout, caller and minimum applied index.
 public struct ClientCall: Hashable, Sendable {
   public var request: ClientRequest
-  /// Do not answer from a state older than this (`X-Min-Index`).
+  /// The minimum applied index of the state that serves the request (`X-Min-Index`).
   public var minIndex: LogIndex?
   /// Milliseconds the client will wait; after that it gets `timeout`, with outcome unknown for a
   /// write that was proposed.
   public var timeoutMilliseconds: UInt32
-  /// Who asks; nil: nobody said. A node that passes the call on keeps it.
+  /// The authenticated user, or nil if anonymous. Preserved when the call is forwarded.
   public var caller: Caller?
-  /// A watch stays open while there is no leader. Watches are never forwarded, so it is not
-  /// encoded.
+  /// Whether a watch stays open while there is no leader. Not encoded, because watches are never
+  /// forwarded.
   package var waitsForLeader = false
-  /// For a read-only transaction, which is not forwarded either.
+  /// The consistency of a read-only transaction. Not encoded, because such transactions are never
+  /// forwarded.
   package var transactionConsistency = Consistency.linearizable
 
   public init(
@@ -66,17 +68,17 @@ public struct ClientCall: Hashable, Sendable {
   }
 }
 
-/// The answer to a `ClientCall`.
+/// The reply to a `ClientCall`.
 public struct ClientReply: Hashable, Sendable {
-  public let stamp: ReplyStamp
+  public let stamp: ReplyHeader
   public let body: Body
 
-  public init(stamp: ReplyStamp, body: Body) {
+  public init(stamp: ReplyHeader, body: Body) {
     self.stamp = stamp
     self.body = body
   }
 
-  /// The answer proper, by request.
+  /// The payload of a reply, which depends on the kind of request.
   public enum Body: Hashable, Sendable {
     case written(CommandResult)
     case range(RangeResult)
@@ -84,24 +86,24 @@ public struct ClientReply: Hashable, Sendable {
     case snapshotTaken(LogPosition, bytes: UInt64)
     case status(ClusterStatus)
     case membership(MembershipView)
-    /// The level that is in force now.
-    case levelRaised(Level)
-    case found(Finding)
-    case services(ServiceAnswer)
-    /// A watch has begun: everything after that revision will come.
+    /// The feature level now in effect.
+    case levelRaised(FeatureLevel)
+    case found(StateQueryResult)
+    case services(ServiceAddressResponse)
+    /// The watch has started and will deliver all events after the given revision.
     case watching(from: Revision)
     case changes([RevisionEvents])
-    /// Everything up to there was told.
+    /// All events up to the given revision have been delivered.
     case progress(Revision)
     case failed(ClientError)
   }
 }
 
-/// Where the answering node stood: the `X-…` headers of every reply.
-public struct ReplyStamp: Hashable, Sendable {
+/// The responding node's term, applied index and revision, sent as `X-…` headers with every reply.
+public struct ReplyHeader: Hashable, Sendable {
   public let node: NodeID
   public let term: Term
-  /// Applied index: a client that demands it again never travels back in time.
+  /// The applied index. A client that passes it back as `minIndex` gets monotonic reads.
   public let index: LogIndex
   public let revision: Revision
 

@@ -23,7 +23,7 @@ extension ClusterStatus: BinaryCoded {
     for node in behindNewest { writer.write(node.number) }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let cluster = ClusterID(try reader.readUInt64(), epoch: try reader.readUInt64())
     let term = Term(try reader.readUInt64())
     let leader = try reader.readNode()
@@ -38,15 +38,15 @@ extension ClusterStatus: BinaryCoded {
       nodes.append(try NodeStatus(from: &reader))
     }
     let canLose = Int(Int64(bitPattern: try reader.readUInt64()))
-    let level = Level(try reader.readUInt8())
-    let newest = Level(try reader.readUInt8())
-    var behind: [NodeID] = []
+    let level = FeatureLevel(try reader.readUInt8())
+    let newest = FeatureLevel(try reader.readUInt8())
+    var outdatedNodes: [NodeID] = []
     for _ in 0..<(try reader.readCount(limit: Limits.nodes)) {
-      behind.append(NodeID(try reader.readUInt64()))
+      outdatedNodes.append(NodeID(try reader.readUInt64()))
     }
     self.init(
       cluster: cluster, term: term, leader: leader, revision: revision, vip: vip, nodes: nodes,
-      canLose: canLose, level: level, newestLevel: newest, behindNewest: behind)
+      canLose: canLose, level: level, newestLevel: newest, behindNewest: outdatedNodes)
   }
 }
 
@@ -72,7 +72,7 @@ extension NodeStatus: BinaryCoded {
     standing.write(to: &writer)
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self.init(
       id: NodeID(try reader.readUInt64()), pid: try reader.readUInt32(),
       clientAddress: try reader.readText(limit: Limits.text),
@@ -83,11 +83,11 @@ extension NodeStatus: BinaryCoded {
       snapshotIndex: LogIndex(try reader.readUInt64()), stateHash: try reader.readUInt64(),
       revision: Revision(try reader.readUInt64()), keys: try reader.readUInt64(),
       diskBytes: try reader.readUInt64(), reachable: try reader.readBool(),
-      standing: try Standing(from: &reader))
+      standing: try MemberStatus(from: &reader))
   }
 }
 
-extension NodeStatus.Role: Coded {
+extension NodeStatus.Role: ByteCodedEnum {
   static let codeName = "role"
 
   var code: UInt8 {
@@ -102,7 +102,7 @@ extension NodeStatus.Role: Coded {
   }
 }
 
-extension Standing: Coded {
+extension MemberStatus: ByteCodedEnum {
   static let codeName = "standing"
 
   var code: UInt8 {
@@ -117,7 +117,7 @@ extension Standing: Coded {
 }
 
 extension ByteReader {
-  fileprivate mutating func readNode() throws(DecodingFault) -> NodeID? {
+  fileprivate mutating func readNode() throws(BinaryDecodingError) -> NodeID? {
     try readBool() ? NodeID(try readUInt64()) : nil
   }
 }

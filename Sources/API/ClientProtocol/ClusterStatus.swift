@@ -1,27 +1,27 @@
 public import RaftTypes
 
-/// The cluster as one node sees it: what `kvctl status` shows.
+/// One node's view of the cluster, as shown by `kvctl status`.
 public struct ClusterStatus: Hashable, Sendable {
   public var cluster: ClusterID
   public var term: Term
   public var leader: NodeID?
   public var revision: Revision
   public var vip: VirtualAddressStatus?
-  /// Ascending by id; the answering node among them.
+  /// All nodes in ascending ID order, including the responding node.
   public var nodes: [NodeStatus]
   /// How many more voters may fail before writes stop.
   public var canLose: Int
-  /// What members can rely on in each other.
-  public var level: Level
-  /// The highest level that the answering node's program understands.
-  public var newestLevel: Level
-  /// Members whose programs do not understand that one, as far as the answering node knows.
+  /// The cluster's feature level, which every member supports.
+  public var level: FeatureLevel
+  /// The highest feature level that the responding node's binary supports.
+  public var newestLevel: FeatureLevel
+  /// The members whose binaries do not support `newestLevel`, according to the responding node.
   public var behindNewest: [NodeID]
 
   public init(
     cluster: ClusterID, term: Term, leader: NodeID?, revision: Revision,
-    vip: VirtualAddressStatus?, nodes: [NodeStatus], canLose: Int, level: Level = .first,
-    newestLevel: Level = .newest, behindNewest: [NodeID] = []
+    vip: VirtualAddressStatus?, nodes: [NodeStatus], canLose: Int, level: FeatureLevel = .first,
+    newestLevel: FeatureLevel = .newest, behindNewest: [NodeID] = []
   ) {
     self.cluster = cluster
     self.term = term
@@ -36,7 +36,7 @@ public struct ClusterStatus: Hashable, Sendable {
   }
 }
 
-/// The cluster's virtual address and who holds it.
+/// The cluster's virtual IP and its current holder.
 public struct VirtualAddressStatus: Hashable, Sendable {
   /// `address:port`.
   public var address: String
@@ -48,9 +48,10 @@ public struct VirtualAddressStatus: Hashable, Sendable {
   }
 }
 
-/// One node, as it reported itself; `reachable` false: as it was last known, numbers 0 when never.
+/// A node's self-reported status. If `reachable` is false, the values are the last known ones, or 0
+/// if the node has never reported.
 public struct NodeStatus: Hashable, Sendable {
-  /// What the node does in the cluster; the raw value is its name in JSON.
+  /// The node's Raft role. The raw value is the name used in JSON.
   public enum Role: String, CaseIterable, Hashable, Sendable {
     case follower, preCandidate = "pre_candidate", candidate, leader, learner, unknown
   }
@@ -60,8 +61,8 @@ public struct NodeStatus: Hashable, Sendable {
   public var clientAddress: String
   public var peerAddress: String
   public var role: Role
-  /// As the node that puts a cluster's status together sees it.
-  public var standing: Standing
+  /// The node's membership status, according to the node that assembled the cluster status.
+  public var standing: MemberStatus
   public var term: Term
   public var lastIndex: LogIndex
   public var commitIndex: LogIndex
@@ -74,11 +75,11 @@ public struct NodeStatus: Hashable, Sendable {
   /// Bytes of the data directory's log segments and snapshots.
   public var diskBytes: UInt64
   public var reachable: Bool
-  /// What a person should know of it, a sentence each; none when all is well.
+  /// Warnings for the operator, one sentence each. Empty if the node is healthy.
   public var remarks: [String] = []
-  /// Whether it has `backup.to`; nil if it does not say.
+  /// Whether `backup.to` is configured, or nil if the node did not report it.
   public var makesBackups: Bool?
-  /// Nil if it does not say.
+  /// Nil if the node did not report details.
   package var details: NodeDetails?
   /// The term of the entry at `lastIndex`; only in a node's response about itself.
   package var lastTerm: Term?
@@ -87,7 +88,7 @@ public struct NodeStatus: Hashable, Sendable {
     id: NodeID, pid: UInt32, clientAddress: String, peerAddress: String, role: Role, term: Term,
     lastIndex: LogIndex, commitIndex: LogIndex, appliedIndex: LogIndex, snapshotIndex: LogIndex,
     stateHash: UInt64, revision: Revision, keys: UInt64, diskBytes: UInt64, reachable: Bool,
-    standing: Standing = .voter
+    standing: MemberStatus = .voter
   ) {
     self.id = id
     self.pid = pid
@@ -109,21 +110,21 @@ public struct NodeStatus: Hashable, Sendable {
 }
 
 extension NodeStatus {
-  package static let diskFullRemark = "has a full disk, and rejects writes while it leads"
-  package static let memoryFullRemark = "is at its memory.limit, and rejects puts while it leads"
-  package static let diskHungRemark = "has a disk that does not respond; check the storage device"
-  package static let snapshotFailedRemark =
+  package static let diskFullWarning = "has a full disk, and rejects writes while it leads"
+  package static let memoryFullWarning = "is at its memory.limit, and rejects puts while it leads"
+  package static let diskHungWarning = "has a disk that does not respond; check the storage device"
+  package static let snapshotFailedWarning =
     "could not write its latest snapshot; check its log and its free disk space"
 
-  /// Begins the remark of a node whose peers do not accept it.
-  package static let rejectedRemark = "is rejected by"
+  /// The prefix of the warning for a node that its peers reject.
+  package static let rejectedWarning = "is rejected by"
 
-  /// Whether it can store log entries.
+  /// Whether the node is reachable and its disk can store log entries.
   package var canStore: Bool {
-    reachable && !remarks.contains(Self.diskFullRemark) && !remarks.contains(Self.diskHungRemark)
+    reachable && !remarks.contains(Self.diskFullWarning) && !remarks.contains(Self.diskHungWarning)
   }
 
   package var isOutOfSpace: Bool {
-    remarks.contains(Self.diskFullRemark) || remarks.contains(Self.memoryFullRemark)
+    remarks.contains(Self.diskFullWarning) || remarks.contains(Self.memoryFullWarning)
   }
 }

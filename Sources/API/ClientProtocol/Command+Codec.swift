@@ -1,16 +1,18 @@
 public import BinaryCodec
 
+/// The binary encoding of a command:
+///
 /// ```
-/// flags u8 (1 stamped, 2 named, 4 guarded by a lock, 8 signed) | [caller]
-/// | [session u64 | sequence u64]
-/// | [name, sized | fingerprint u64] | [lock, sized | token u64] | operation u8 | its fields
+/// flags u8 (1 session, 2 idempotency key, 4 lock, 8 caller) | [caller]
+/// | [session u64 | sequence u64] | [name, sized | fingerprint u64]
+/// | [lock, sized | token u64] | operation u8 | operation fields
 /// ```
 extension Command: BinaryCoded {
   enum Flag {
-    static let stamped: UInt8 = 1
-    static let named: UInt8 = 2
-    static let guarded: UInt8 = 4
-    static let signed: UInt8 = 8
+    static let hasSession: UInt8 = 1
+    static let hasIdempotencyKey: UInt8 = 2
+    static let hasLock: UInt8 = 4
+    static let hasCaller: UInt8 = 8
   }
 
   private enum Code {
@@ -22,9 +24,9 @@ extension Command: BinaryCoded {
     static let lease: UInt8 = 6
     static let add: UInt8 = 7
     static let settle: UInt8 = 8
-    static let putFor: UInt8 = 9
+    static let putWithTTL: UInt8 = 9
     static let release: UInt8 = 10
-    static let rights: UInt8 = 11
+    static let permissions: UInt8 = 11
     static let raiseRevision: UInt8 = 12
     static let service: UInt8 = 32
   }
@@ -38,7 +40,7 @@ extension Command: BinaryCoded {
     case .lease(let operation): 18 + operation.encodedSize
     case .release(let lock): 30 + lock.name.count
     case .putFor(let put, _): 26 + put.encodedSize
-    case .add(let addition): 30 + addition.key.count
+    case .add(let increment): 30 + increment.key.count
     case .settle(let name, _): 30 + name.count
     case .service(let operation): 18 + operation.encodedSize
     case .rights(let changes): 18 + 128 * changes.count
@@ -47,8 +49,8 @@ extension Command: BinaryCoded {
 
   public func write(to writer: inout ByteWriter) {
     writer.write(
-      (stamp == nil ? 0 : Flag.stamped) | (key == nil ? 0 : Flag.named)
-        | (lock == nil ? 0 : Flag.guarded) | (caller == nil ? 0 : Flag.signed))
+      (stamp == nil ? 0 : Flag.hasSession) | (key == nil ? 0 : Flag.hasIdempotencyKey)
+        | (lock == nil ? 0 : Flag.hasLock) | (caller == nil ? 0 : Flag.hasCaller))
     caller?.write(to: &writer)
     if let stamp {
       writer.write(stamp.session)
@@ -85,13 +87,13 @@ extension Command: BinaryCoded {
       writer.write(Code.release)
       lock.write(to: &writer)
     case .putFor(let put, let timeToLive):
-      writer.write(Code.putFor)
+      writer.write(Code.putWithTTL)
       writer.write(timeToLive)
       put.write(to: &writer)
-    case .add(let addition):
+    case .add(let increment):
       writer.write(Code.add)
-      writer.write(sized: addition.key)
-      writer.write(UInt64(bitPattern: addition.amount))
+      writer.write(sized: increment.key)
+      writer.write(UInt64(bitPattern: increment.amount))
     case .settle(let name, let sentAgo):
       writer.write(Code.settle)
       writer.write(sized: name)
@@ -100,42 +102,42 @@ extension Command: BinaryCoded {
       writer.write(Code.service)
       operation.write(to: &writer)
     case .rights(let changes):
-      writer.write(Code.rights)
+      writer.write(Code.permissions)
       changes.write(to: &writer)
     }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let flags = try reader.readUInt8()
-    guard flags <= Flag.stamped | Flag.named | Flag.guarded | Flag.signed else {
+    guard flags <= Flag.hasSession | Flag.hasIdempotencyKey | Flag.hasLock | Flag.hasCaller else {
       throw .unknown("flags of a command", value: UInt64(flags))
     }
-    let caller = flags & Flag.signed == 0 ? nil : try Caller(from: &reader)
-    var stamp: SessionStamp?
-    if flags & Flag.stamped != 0 {
-      stamp = SessionStamp(
+    let caller = flags & Flag.hasCaller == 0 ? nil : try Caller(from: &reader)
+    var sessionSequence: SessionSequence?
+    if flags & Flag.hasSession != 0 {
+      sessionSequence = SessionSequence(
         session: try reader.readUInt64(), sequence: try reader.readUInt64())
     }
-    var key: OperationKey?
-    if flags & Flag.named != 0 {
-      key = OperationKey(
+    var key: IdempotencyKey?
+    if flags & Flag.hasIdempotencyKey != 0 {
+      key = IdempotencyKey(
         name: try reader.readSized(limit: Limits.name), fingerprint: try reader.readUInt64())
     }
     var lock: LockGuard?
-    if flags & Flag.guarded != 0 {
+    if flags & Flag.hasLock != 0 {
       lock = try LockGuard(from: &reader)
     }
     let operation = try Self.readOperation(from: &reader)
-    if case .session = operation, flags & ~Flag.signed != 0 {
+    if case .session = operation, flags & ~Flag.hasCaller != 0 {
       throw .inconsistent("a session operation carries options that it does not support")
     }
-    self.init(operation, stamp: stamp, key: key, lock: lock, caller: caller)
+    self.init(operation, stamp: sessionSequence, key: key, lock: lock, caller: caller)
   }
 
-  /// The transaction in an encoded command, if it cannot write and so needs no log entry. One with
-  /// an idempotency key, a session or a lock is logged all the same.
+  /// Returns the transaction in an encoded command if it is read-only and therefore needs no log
+  /// entry. A transaction with an idempotency key, a session or a lock is always logged.
   package static func readOnlyTransaction(in bytes: Bytes) -> Transaction? {
-    guard plainCode(of: bytes) == Code.transaction,
+    guard operationCodeIfNoFlags(of: bytes) == Code.transaction,
       case .transaction(let transaction)? = (try? Command(decoding: bytes))?.operation,
       transaction.isReadOnly
     else { return nil }
@@ -144,16 +146,18 @@ extension Command: BinaryCoded {
 
   /// Whether an encoded command is a put and nothing else. Cheaper than inspecting a decoded one,
   /// which copies it.
-  package static func isPlainPut(_ bytes: Bytes) -> Bool { plainCode(of: bytes) == Code.put }
+  package static func isPlainPut(_ bytes: Bytes) -> Bool {
+    operationCodeIfNoFlags(of: bytes) == Code.put
+  }
 
   /// The code of the operation, which follows the format version and the flags, if no flag is set.
-  private static func plainCode(of bytes: Bytes) -> UInt8? {
+  private static func operationCodeIfNoFlags(of bytes: Bytes) -> UInt8? {
     bytes.count > 2 && bytes[bytes.startIndex + 1] == 0 ? bytes[bytes.startIndex + 2] : nil
   }
 
   private static func readOperation(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> Operation {
+  ) throws(BinaryDecodingError) -> Operation {
     let code = try reader.readUInt8()
     switch code {
     case Code.put: return .put(try Put(from: &reader))
@@ -166,17 +170,17 @@ extension Command: BinaryCoded {
     case Code.session: return .session(try SessionOperation(from: &reader))
     case Code.lease: return .lease(try LeaseOperation(from: &reader))
     case Code.release: return .release(try LockGuard(from: &reader))
-    case Code.putFor:
+    case Code.putWithTTL:
       let timeToLive = try reader.readUInt64()
       return .putFor(try Put(from: &reader), timeToLive: timeToLive)
     case Code.add:
       let key = try reader.readSized(limit: Limits.bytes)
-      return .add(Addition(key: key, amount: Int64(bitPattern: try reader.readUInt64())))
+      return .add(Increment(key: key, amount: Int64(bitPattern: try reader.readUInt64())))
     case Code.settle:
       let name = try reader.readSized(limit: Limits.name)
       return .settle(name, sentAgo: try reader.readUInt64())
-    case Code.service: return .service(try ServiceOperation(from: &reader))
-    case Code.rights: return .rights(try [RightsChange](from: &reader))
+    case Code.service: return .service(try ServiceAddressOperation(from: &reader))
+    case Code.permissions: return .rights(try [AuthChange](from: &reader))
     default: throw .unknown("operation", value: UInt64(code))
     }
   }
@@ -188,7 +192,7 @@ extension LockGuard {
     writer.write(token.number)
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self.init(
       name: try reader.readSized(limit: Limits.name), token: Revision(try reader.readUInt64()))
   }
@@ -212,7 +216,7 @@ extension Put {
     writer.write(origin.version)
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let lease = try LeaseID?(from: &reader)
     let flags = try reader.readUInt8()
     guard flags <= Flag.wantsPrevious | Flag.hasOrigin else {
@@ -234,7 +238,7 @@ extension Delete {
     range.write(to: &writer)
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let wantsPrevious = try reader.readBool()
     self.init(range: try KeyRange(from: &reader), wantsPrevious: wantsPrevious)
   }
@@ -261,7 +265,7 @@ extension SessionOperation {
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     let number = try reader.readUInt64()
     switch code {

@@ -8,14 +8,14 @@ extension Command.Operation {
   package func checkSizes() throws(ClientError) {
     switch self {
     case .put(let put), .putFor(let put, _): try SizeLimits.check(key: put.key, value: put.value)
-    case .add(let addition): try SizeLimits.check(key: addition.key, value: [])
+    case .add(let increment): try SizeLimits.check(key: increment.key, value: [])
     case .transaction(let transaction):
       var budget = Limits.steps
       try transaction.checkSizes(&budget)
     case .rights(let changes):
-      guard changes.count <= Limits.rightsChanges else { throw ClientError(.rights(.tooMany)) }
+      guard changes.count <= Limits.authChanges else { throw ClientError(.rights(.tooMany)) }
       for change in changes { try change.checkSizes() }
-    // They store no key or value, and their names and counts are checked where they are parsed.
+    // These operations store no key or value. Their names and counts are checked during parsing.
     case .delete, .compact, .raiseRevision, .session, .lease, .release, .settle, .service: break
     }
   }
@@ -35,7 +35,8 @@ extension SizeLimits {
 }
 
 extension Transaction {
-  /// - Parameter budget: how many comparisons and steps may still come, on all levels.
+  /// - Parameter budget: The remaining number of comparisons and steps allowed, across all nesting
+  ///   levels.
   fileprivate func checkSizes(_ budget: inout Int) throws(ClientError) {
     budget -= compare.count + success.count + failure.count
     guard budget >= 0 else {
@@ -59,7 +60,7 @@ extension Transaction.Step {
   }
 }
 
-extension RightsChange {
+extension AuthChange {
   fileprivate func checkSizes() throws(ClientError) {
     switch self {
     case .enable, .disable: break
@@ -88,7 +89,7 @@ extension RightsChange {
 }
 
 extension ClientError {
-  /// - Parameter name: of the limit, as in `/v1/cluster/limits`.
+  /// - Parameter name: The limit's name in `/v1/cluster/limits`.
   fileprivate static func tooLong(
     _ subject: String, _ bytes: Bytes, _ name: String, _ limit: Int
   ) -> ClientError {

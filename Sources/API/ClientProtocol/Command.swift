@@ -1,11 +1,11 @@
 public import BinaryCodec
 public import RaftTypes
 
-/// Makes a write exactly-once: the state machine answers a repeated sequence of a session with the
-/// first answer (§6.3).
-public struct SessionStamp: Hashable, Sendable {
+/// Makes a write exactly-once: for a repeated sequence number in a session, the state machine
+/// returns the original response (§6.3).
+public struct SessionSequence: Hashable, Sendable {
   public let session: UInt64
-  /// Grows by one with each new request of the session.
+  /// Incremented for each new request in the session.
   public let sequence: UInt64
 
   public init(session: UInt64, sequence: UInt64) {
@@ -14,19 +14,19 @@ public struct SessionStamp: Hashable, Sendable {
   }
 }
 
-/// One write transaction, as it stands in the log.
+/// A write, as stored in the Raft log.
 public struct Command: Hashable, Sendable {
-  public var stamp: SessionStamp?
-  /// Under which it is done once.
-  public var key: OperationKey?
-  /// Done only while that holder has the lock.
+  public var stamp: SessionSequence?
+  /// If set, retries with the same key are applied only once.
+  public var key: IdempotencyKey?
+  /// If set, the command is applied only while the given holder still has the lock.
   public var lock: LockGuard?
-  /// Who asked for it; nil: nobody said.
+  /// The authenticated user, or nil if anonymous.
   public var caller: Caller?
   public var operation: Operation
 
   public init(
-    _ operation: Operation, stamp: SessionStamp? = nil, key: OperationKey? = nil,
+    _ operation: Operation, stamp: SessionSequence? = nil, key: IdempotencyKey? = nil,
     lock: LockGuard? = nil, caller: Caller? = nil
   ) {
     self.operation = operation
@@ -36,51 +36,52 @@ public struct Command: Hashable, Sendable {
     self.caller = caller
   }
 
-  /// From which level on members know what it says.
-  public var level: Level {
-    let least = caller != nil ? Level(3) : key != nil || lock != nil ? Level(2) : .first
-    return max(least, operation.traits.level)
+  /// The lowest feature level at which all members can apply this command.
+  public var level: FeatureLevel {
+    let minLevel =
+      caller != nil ? FeatureLevel(3) : key != nil || lock != nil ? FeatureLevel(2) : .first
+    return max(minLevel, operation.traits.level)
   }
 
-  /// What the command does.
+  /// The state change that a command performs.
   public enum Operation: Hashable, Sendable {
     case put(Put)
     case delete(Delete)
     case transaction(Transaction)
-    /// Forget the history before this revision.
+    /// Discards the history before this revision.
     case compact(Revision)
-    /// Revisions go on behind this one, unless they are further already; what lies before it counts
-    /// as compacted then. For clients that remember the revisions of another store.
+    /// Advances the store's revision to at least this one and treats earlier revisions as
+    /// compacted. For clients that remember the revisions of another store.
     case raiseRevision(Revision)
     case session(SessionOperation)
     case lease(LeaseOperation)
-    /// Puts a key with a lease of its own, of so many milliseconds, that nobody renews. From level
-    /// 4 the put's `lease` is the ID that the new lease should have.
+    /// Puts a key with a new, dedicated lease of `timeToLive` milliseconds that is not renewed.
+    /// From feature level 4, the put's `lease` is the ID for the new lease.
     case putFor(Put, timeToLive: UInt64)
-    case add(Addition)
-    /// Gives a lock back: ends the lease of the holder that the guard names.
+    case add(Increment)
+    /// Releases a lock by revoking the given holder's lease.
     case release(LockGuard)
-    /// Decide what became of the write of this name, which was first sent so many milliseconds ago:
-    /// if it was not done by now, it never will be.
+    /// Finalizes the outcome of the write with this idempotency key, first sent `sentAgo`
+    /// milliseconds ago: if it has not been applied by now, it never will be.
     case settle(Bytes, sentAgo: UInt64)
-    /// Defines service addresses, and says who holds them.
-    case service(ServiceOperation)
-    /// Changes who may do what: all of these, or none.
-    case rights([RightsChange])
+    /// Defines service addresses or assigns them to nodes.
+    case service(ServiceAddressOperation)
+    /// Atomically changes users, roles and permissions.
+    case rights([AuthChange])
 
-    /// Moves the log's time on, and nothing else: a compaction that every version refuses. A leader
-    /// proposes it when something in the state is over and nobody writes.
+    /// A no-op that only advances the log time, encoded as a compaction that every version rejects.
+    /// The leader proposes it when some state has expired and there are no other writes.
     public static let timePasses = Operation.compact(Revision(0))
   }
 }
 
-/// What a client asks of the session table (§6.3). Never stamped itself: a session opened twice by
-/// a retry is never used and expires.
+/// An operation on the client session table (§6.3). It carries no sequence number itself: a
+/// duplicate session opened by a retry is never used and expires.
 public enum SessionOperation: Hashable, Sendable {
-  /// A new session; its id is the log index of this command. It expires when the log's time has
-  /// moved on by more than `timeToLive` milliseconds since its last use.
+  /// Opens a session whose ID is this command's log index. The session expires after more than
+  /// `timeToLive` milliseconds of log time without use.
   case open(timeToLive: UInt64)
-  /// Counts as a use.
+  /// Resets the session's idle timer.
   case renew(UInt64)
   case close(UInt64)
 }
@@ -90,7 +91,7 @@ public struct Put: Hashable, Sendable {
   public var key: Bytes
   public var value: Bytes
   public var lease: LeaseID?
-  /// Answer with the key as it stood before.
+  /// Whether to return the previous key-value pair.
   public var wantsPrevious: Bool
   /// Replaces the create revision and version that the key would get. Needs level 4.
   package var origin: KeyOrigin?
@@ -106,7 +107,7 @@ public struct Put: Hashable, Sendable {
 /// Deletes the keys of a range.
 public struct Delete: Hashable, Sendable {
   public var range: KeyRange
-  /// Answer with the keys as they stood before.
+  /// Whether to return the deleted key-value pairs.
   public var wantsPrevious: Bool
 
   public init(range: KeyRange, wantsPrevious: Bool = false) {
@@ -115,8 +116,8 @@ public struct Delete: Hashable, Sendable {
   }
 }
 
-/// If every comparison holds, `success` is done in order, else `failure`; all of it at one
-/// revision.
+/// An atomic conditional update. Runs the `success` steps in order if every comparison holds,
+/// otherwise the `failure` steps, all at one revision.
 public struct Transaction: Hashable, Sendable {
   public var compare: [Comparison]
   public var success: [Step]
@@ -128,7 +129,7 @@ public struct Transaction: Hashable, Sendable {
     self.failure = failure
   }
 
-  /// What a branch does at one place.
+  /// One operation in a transaction branch.
   public enum Step: Hashable, Sendable {
     case put(Put)
     case delete(Delete)
@@ -140,7 +141,7 @@ public struct Transaction: Hashable, Sendable {
 /// A condition on every key of a range. A key that does not exist has version, revisions and lease
 /// 0; a comparison of its value never holds.
 public struct Comparison: Hashable, Sendable {
-  /// How a property and the target must stand to each other.
+  /// A comparison operator.
   public enum Relation: UInt8, Hashable, Sendable {
     case equal = 0
     case notEqual = 1
@@ -157,7 +158,7 @@ public struct Comparison: Hashable, Sendable {
   }
 
   public var range: KeyRange
-  /// The key's property stands in this relation to `target`: property `relation` target.
+  /// The operator, with the key's property on the left and `target` on the right.
   public var relation: Relation
   public var target: Target
 
@@ -168,9 +169,9 @@ public struct Comparison: Hashable, Sendable {
   }
 }
 
-/// What a command did.
+/// The result of applying a command.
 public struct CommandResult: Hashable, Sendable {
-  /// The store's revision after it.
+  /// The store's revision after the command.
   public let revision: Revision
   public let outcome: Outcome
 
@@ -179,7 +180,7 @@ public struct CommandResult: Hashable, Sendable {
     self.outcome = outcome
   }
 
-  /// What became of it, by operation.
+  /// The operation-specific part of a command's result.
   public enum Outcome: Hashable, Sendable {
     case put(previous: KeyValue?)
     case deleted(count: UInt64, previous: [KeyValue])
@@ -187,26 +188,27 @@ public struct CommandResult: Hashable, Sendable {
     case compacted
     /// The session that was opened, renewed or closed.
     case session(UInt64)
-    /// The lease that was granted or ended.
+    /// The lease that was granted or revoked.
     case lease(LeaseView)
-    /// For each lease that was to be renewed its whole time, or 0: it is gone.
+    /// The full TTL of each lease in the request, or 0 for a lease that no longer exists.
     case renewed([UInt64])
-    /// The number that the key has now.
+    /// The key's value after the increment.
     case added(Int64)
-    case settled(OperationFate)
-    /// The table of service addresses is as it was asked for.
+    case settled(IdempotentWriteStatus)
+    /// The service address table was updated as requested.
     case serviceChanged
     case rightsChanged
-    /// Nothing was changed; but see `StoreRefusal.answerForgotten`.
-    case refused(StoreRefusal)
+    /// The command was rejected and changed nothing. With `StoreRejection.answerForgotten`, an
+    /// earlier attempt was applied.
+    case refused(StoreRejection)
   }
 }
 
-/// What a transaction did.
+/// The result of a transaction.
 public struct TransactionResult: Hashable, Sendable {
   /// Whether every comparison held.
   public let succeeded: Bool
-  /// One for each step of the branch that was taken.
+  /// One result for each step of the branch that was taken.
   public let steps: [StepResult]
 
   public init(succeeded: Bool, steps: [StepResult]) {
@@ -214,7 +216,7 @@ public struct TransactionResult: Hashable, Sendable {
     self.steps = steps
   }
 
-  /// What one step did or read.
+  /// The result of one transaction step.
   public enum StepResult: Hashable, Sendable {
     case put(previous: KeyValue?)
     case deleted(count: UInt64, previous: [KeyValue])
@@ -223,59 +225,61 @@ public struct TransactionResult: Hashable, Sendable {
   }
 }
 
-/// Why the state machine refused; the same on every replica.
-public enum StoreRefusal: Error, Hashable, Sendable {
-  /// The revision asked for is older than `oldest`, the oldest still kept.
+/// The reason the state machine rejected a request. Deterministic across replicas.
+public enum StoreRejection: Error, Hashable, Sendable {
+  /// The requested revision is older than `oldest`, the oldest one retained.
   case compacted(oldest: Revision)
-  /// The revision asked for does not exist yet.
+  /// The requested revision does not exist yet.
   case futureRevision(current: Revision)
   /// The transaction writes a key twice.
   case duplicateKey
   /// The session is unknown or has expired; nothing was done.
   case sessionExpired
-  /// The session has used a later sequence, `last`, already; whether this one was ever done is not
-  /// known.
+  /// The session has already used the later sequence number `last`. Whether this request was ever
+  /// applied is unknown.
   case staleSequence(last: UInt64)
-  /// The same sequence was done before, at this revision; its answer was too long to be remembered.
+  /// This sequence number was already applied at the given revision, but its response was too large
+  /// to cache.
   case answerForgotten(Revision)
-  /// So many sessions exist already; try again when some have expired.
+  /// The session limit is reached. Retry after some sessions have expired.
   case tooManySessions(limit: UInt64)
-  /// The previous values that were asked for exceed so many bytes; ask without them.
+  /// The requested previous values exceed `limit` bytes. Retry without them.
   case answerTooLong(limit: UInt64)
-  /// The comparisons of a transaction would have to look at more than so many keys.
+  /// The transaction's comparisons would scan more than `limit` keys.
   case comparesTooMuch(limit: UInt64)
   /// The lease does not exist.
   case leaseNotFound(LeaseID)
-  /// Nobody or somebody else holds the lock that the write relied on.
+  /// The lock that guards the write was released or has another holder.
   case lockLost
-  /// There is a lease of that id already.
+  /// A lease with this ID already exists.
   case leaseExists(LeaseID)
-  /// So many leases exist already.
+  /// The lease limit is reached.
   case tooManyLeases(limit: UInt64)
-  /// The key's value is no whole number.
+  /// The key's value is not an integer.
   case notANumber
   /// The sum does not fit into 64 bits.
   case numberTooLarge
-  /// Another write came under the same name before.
+  /// The idempotency key was already used for a different write.
   case keyReused
-  /// The write of this name was settled as not done.
+  /// The idempotency key was already finalized as not applied.
   case settled
-  /// As many names are remembered as there is room for; the oldest goes in so many milliseconds.
+  /// The idempotency key table is full. The oldest key expires in `wait` milliseconds.
   case tooManyOperations(wait: UInt64)
   /// There is no such service address.
   case serviceNotFound
-  /// So many service addresses exist already.
+  /// The service address limit is reached.
   case tooManyServices(limit: UInt64)
-  /// The group or unit belongs to another service address, or was to be changed.
+  /// The address group or systemd unit belongs to another service address, or the request tried to
+  /// change it.
   case serviceConflict
-  /// Nobody said who asks, and everybody must.
+  /// Authentication is required, but the request is anonymous.
   case notSignedIn
-  /// The user is gone, or has another password by now.
+  /// The user was removed or the password has changed.
   case signInAgain
-  /// The caller lacks this right.
-  case forbidden(Right)
-  /// Who may do what was left as it is.
-  case rights(RightsFault)
-  /// The bytes are no command of this version.
+  /// The caller lacks this privilege.
+  case forbidden(Privilege)
+  /// A change to users or roles was rejected.
+  case rights(AuthChangeError)
+  /// The bytes do not decode as a command that this version supports.
   case malformed
 }

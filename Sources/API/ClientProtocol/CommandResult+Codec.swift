@@ -7,12 +7,12 @@ extension CommandResult: BinaryCoded {
     static let transaction: UInt8 = 3
     static let compacted: UInt8 = 4
     static let session: UInt8 = 5
-    static let refused: UInt8 = 6
+    static let rejected: UInt8 = 6
     static let lease: UInt8 = 7
     static let renewed: UInt8 = 8
     static let added: UInt8 = 9
     static let settled: UInt8 = 10
-    static let rightsChanged: UInt8 = 11
+    static let permissionsChanged: UInt8 = 11
     static let serviceChanged: UInt8 = 32
   }
 
@@ -23,7 +23,7 @@ extension CommandResult: BinaryCoded {
     case .transaction(let result): 9 + result.encodedSize
     case .compacted, .session, .refused, .added, .settled, .serviceChanged, .rightsChanged: 18
     case .lease(let lease): 9 + lease.encodedSize
-    case .renewed(let times): 13 + 8 * times.count
+    case .renewed(let ttls): 13 + 8 * ttls.count
     }
   }
 
@@ -47,32 +47,32 @@ extension CommandResult: BinaryCoded {
     case .lease(let lease):
       writer.write(Code.lease)
       lease.write(to: &writer)
-    case .renewed(let times):
+    case .renewed(let ttls):
       writer.write(Code.renewed)
-      writer.write(UInt32(times.count))
-      for time in times { writer.write(time) }
+      writer.write(UInt32(ttls.count))
+      for ttl in ttls { writer.write(ttl) }
     case .added(let number):
       writer.write(Code.added)
       writer.write(UInt64(bitPattern: number))
-    case .settled(let fate):
+    case .settled(let status):
       writer.write(Code.settled)
-      fate.write(to: &writer)
+      status.write(to: &writer)
     case .serviceChanged: writer.write(Code.serviceChanged)
-    case .rightsChanged: writer.write(Code.rightsChanged)
-    case .refused(let refusal):
-      writer.write(Code.refused)
-      refusal.write(to: &writer)
+    case .rightsChanged: writer.write(Code.permissionsChanged)
+    case .refused(let rejection):
+      writer.write(Code.rejected)
+      rejection.write(to: &writer)
     }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let revision = Revision(try reader.readUInt64())
     self.init(revision: revision, outcome: try Self.readOutcome(from: &reader))
   }
 
   private static func readOutcome(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> Outcome {
+  ) throws(BinaryDecodingError) -> Outcome {
     let code = try reader.readUInt8()
     switch code {
     case Code.put:
@@ -86,18 +86,18 @@ extension CommandResult: BinaryCoded {
         try TransactionResult(from: &reader, nesting: 1, budget: &budget))
     case Code.compacted: return .compacted
     case Code.session: return .session(try reader.readUInt64())
-    case Code.refused: return .refused(try StoreRefusal(from: &reader))
+    case Code.rejected: return .refused(try StoreRejection(from: &reader))
     case Code.lease: return .lease(try LeaseView(from: &reader))
     case Code.renewed:
-      var times: [UInt64] = []
+      var ttls: [UInt64] = []
       for _ in 0..<(try reader.readCount(limit: Limits.leases)) {
-        times.append(try reader.readUInt64())
+        ttls.append(try reader.readUInt64())
       }
-      return .renewed(times)
+      return .renewed(ttls)
     case Code.added: return .added(Int64(bitPattern: try reader.readUInt64()))
-    case Code.settled: return .settled(try OperationFate(from: &reader))
+    case Code.settled: return .settled(try IdempotentWriteStatus(from: &reader))
     case Code.serviceChanged: return .serviceChanged
-    case Code.rightsChanged: return .rightsChanged
+    case Code.permissionsChanged: return .rightsChanged
     default: throw .unknown("outcome", value: UInt64(code))
     }
   }
@@ -146,7 +146,7 @@ extension TransactionResult {
 
   init(
     from reader: inout ByteReader, nesting: Int, budget: inout Int
-  ) throws(DecodingFault) {
+  ) throws(BinaryDecodingError) {
     guard nesting <= Limits.nesting else {
       throw .tooLong(length: nesting, limit: Limits.nesting)
     }

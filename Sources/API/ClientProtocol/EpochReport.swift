@@ -1,10 +1,10 @@
 package import RaftTypes
 
-/// What one node knows of other recovery epochs of its cluster.
+/// The other recovery epochs of a cluster that one node has detected.
 package struct EpochReport: Hashable, Sendable {
-  /// What another epoch means to the node. The raw value is its name in JSON.
+  /// The effect of another epoch on the node. The raw value is the name used in JSON.
   package enum State: String, Hashable, Sendable {
-    /// The node accepts no writes because of it.
+    /// The epoch supersedes the node's own, so the node rejects writes.
     case superseding
     /// The node alerts, and keeps serving.
     case seen
@@ -52,21 +52,22 @@ extension ClusterID {
 }
 
 extension NodeStatus {
-  /// Begins the remark of a node that a later epoch has superseded.
-  package static let supersededRemark = "is superseded by recovery"
+  /// The prefix of the warning for a node that a later epoch has superseded.
+  package static let supersededWarning = "is superseded by recovery"
 
-  package var isSuperseded: Bool { remarks.contains { $0.hasPrefix(Self.supersededRemark) } }
+  package var isSuperseded: Bool { remarks.contains { $0.hasPrefix(Self.supersededWarning) } }
 }
 
 extension ClientError {
   /// Retryable, because another of the client's endpoints may belong to the later epoch. The code
   /// is one that released nodes can decode in the response to a forwarded request.
-  package static func superseded(_ node: NodeID, remark: String) -> ClientError {
+  package static func superseded(_ node: NodeID, warning: String) -> ClientError {
     ClientError(
-      .stopping, "node \(node.number) \(remark)", outcome: .notApplied, retryable: true,
+      .stopping, "node \(node.number) \(warning)", outcome: .notApplied, retryable: true,
       cause: .superseded)
   }
 
-  /// Unlike an outage, this does not end by itself.
+  /// Whether a later recovery epoch has superseded the node. Unlike an outage, this needs operator
+  /// action.
   package var isSuperseded: Bool { cause == .superseded }
 }

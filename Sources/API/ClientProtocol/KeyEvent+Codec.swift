@@ -18,7 +18,7 @@ extension KeyEvent {
     writer.write(optional: previous) { $1.write(to: &$0) }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     let kind: Kind
     switch code {
@@ -50,7 +50,7 @@ extension [RevisionEvents] {
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self = []
     for _ in 0..<(try reader.readUInt32()) {
       let revision = Revision(try reader.readUInt64())
@@ -72,7 +72,7 @@ extension WatchQuery {
     writer.write(optional: progress) { $0.write($1) }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self.init(
       range: try KeyRange(from: &reader),
       from: try reader.readBool() ? Revision(try reader.readUInt64()) : nil,

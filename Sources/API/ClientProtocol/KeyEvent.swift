@@ -1,15 +1,15 @@
 public import BinaryCodec
 
-/// Something that happened to a key.
+/// A watch event: a put or deletion of one key.
 public struct KeyEvent: Hashable, Sendable {
-  /// What happened, with the key as it is since then.
+  /// The type of event. A put includes the new key-value pair.
   public enum Kind: Hashable, Sendable {
     case put(KeyValue)
     case delete(key: Bytes)
   }
 
   public let kind: Kind
-  /// The key as it was before, if that was asked for, and is still known.
+  /// The previous key-value pair, if requested and not yet compacted.
   public let previous: KeyValue?
 
   public init(_ kind: Kind, previous: KeyValue? = nil) {
@@ -24,7 +24,7 @@ public struct KeyEvent: Hashable, Sendable {
     }
   }
 
-  /// Bytes of its keys and values.
+  /// The total size of the event's keys and values, in bytes.
   package var size: Int {
     let previous = previous.map { $0.key.count + $0.value.count } ?? 0
     switch kind {
@@ -34,12 +34,12 @@ public struct KeyEvent: Hashable, Sendable {
   }
 }
 
-/// What one revision did to the keys that are watched.
+/// The events of one revision that match a watch.
 public struct RevisionEvents: Hashable, Sendable {
   public let revision: Revision
   /// Ascending by key, unless the watch asks for operation order.
   public let events: [KeyEvent]
-  /// More of this revision follows.
+  /// Whether this is a fragment, and more events of the same revision follow.
   public let isPart: Bool
 
   public init(revision: Revision, events: [KeyEvent], isPart: Bool = false) {
@@ -48,22 +48,22 @@ public struct RevisionEvents: Hashable, Sendable {
     self.isPart = isPart
   }
 
-  /// About the memory that its events take, encoded or not.
+  /// The approximate memory use of the events in bytes, whether encoded or not.
   package var size: Int { events.reduce(0) { $0 + 64 + $1.size } }
 }
 
-/// Which changes a client wants to hear of.
+/// The key range and options of a watch.
 public struct WatchQuery: Hashable, Sendable {
   public var range: KeyRange
-  /// From this revision on; nil: whatever comes from now on.
+  /// The first revision to deliver, or nil to deliver only future changes.
   public var from: Revision?
   public var wantsPuts: Bool
   public var wantsDeletes: Bool
   public var wantsPrevious: Bool
-  /// Say how far everything was told, this often in milliseconds, when nothing else is to be said.
+  /// The interval between progress notifications on an idle watch, in milliseconds.
   public var progress: UInt32?
-  /// The events of a transaction come in the order of its operations, not of their keys. Watches
-  /// are never forwarded, so it is not encoded.
+  /// Whether a transaction's events are delivered in operation order instead of key order. Not
+  /// encoded, because watches are never forwarded.
   package var inOperationOrder = false
 
   public init(

@@ -12,7 +12,7 @@ extension KeyValue: BinaryCoded {
     lease.write(to: &writer)
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self.init(
       key: try reader.readSized(limit: Limits.bytes),
       value: try reader.readSized(limit: Limits.bytes),
@@ -25,7 +25,7 @@ extension KeyValue: BinaryCoded {
 extension LeaseID? {
   func write(to writer: inout ByteWriter) { writer.write(optional: self) { $0.write($1.number) } }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self = try reader.readBool() ? LeaseID(try reader.readUInt64()) : nil
   }
 }
@@ -38,7 +38,7 @@ extension [KeyValue] {
     for item in self { item.write(to: &writer) }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let count = try reader.readCount(limit: reader.remaining / Limits.itemBytes)
     self = []
     for _ in 0..<count { append(try KeyValue(from: &reader)) }
@@ -70,7 +70,7 @@ extension KeyRange {
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let start = try reader.readSized(limit: Limits.bytes)
     let code = try reader.readUInt8()
     switch code {

@@ -10,7 +10,7 @@ public struct Revision: Comparable, Hashable, Sendable {
   @inlinable public var next: Revision { Revision(number + 1) }
 }
 
-/// Names a lease that keys can be attached to.
+/// Identifies a lease that keys can be attached to.
 public struct LeaseID: Comparable, Hashable, Sendable {
   public let number: UInt64
 
@@ -18,16 +18,16 @@ public struct LeaseID: Comparable, Hashable, Sendable {
   @inlinable public static func < (a: LeaseID, b: LeaseID) -> Bool { a.number < b.number }
 }
 
-/// One key as it stood at some revision.
+/// A key with its value and metadata at some revision.
 public struct KeyValue: Hashable, Sendable {
   public let key: Bytes
-  /// Empty when only keys were asked for.
+  /// Empty in a keys-only read.
   public let value: Bytes
   /// The revision that created the key (since its last deletion).
   public let createRevision: Revision
-  /// The revision that last wrote it.
+  /// The revision that last modified the key.
   public let modRevision: Revision
-  /// Writes since it was created; 1 for the first.
+  /// The number of writes since the key was created, starting at 1.
   public let version: UInt64
   public let lease: LeaseID?
 
@@ -44,11 +44,11 @@ public struct KeyValue: Hashable, Sendable {
   }
 }
 
-/// A set of adjacent keys in byte order.
+/// A contiguous range of keys in byte order.
 public struct KeyRange: Hashable, Sendable {
-  /// Where the set ends.
+  /// The upper bound of a key range.
   public enum End: Hashable, Sendable {
-    /// The set is the one key `start`.
+    /// The range contains only the key `start`.
     case single
     /// Every key from `start` that is less than this one.
     case before(Bytes)
@@ -66,7 +66,7 @@ public struct KeyRange: Hashable, Sendable {
 
   /// The range of one key, whether it exists or not.
   public static func key(_ key: Bytes) -> KeyRange { KeyRange(start: key, end: .single) }
-  /// Every key there can be.
+  /// The entire key space.
   public static let all = KeyRange(start: [], end: .unbounded)
 
   /// Every key that begins with `prefix`; all keys when it is empty.

@@ -1,26 +1,26 @@
 public import BinaryCodec
 
-/// What a client, or the leader, asks of the leases.
+/// An operation on leases, proposed by a client or the leader.
 public enum LeaseOperation: Hashable, Sendable {
-  /// A new lease of so many milliseconds; with `id` nil the store names it.
+  /// Grants a lease of `timeToLive` milliseconds. If `id` is nil, the store chooses the ID.
   case grant(id: LeaseID?, timeToLive: UInt64)
-  /// Each of them lives its whole time once more from now on. One entry carries what came together.
+  /// Resets each lease to its full TTL. Concurrent renewals are batched into one log entry.
   case renew([LeaseID])
-  /// Ends it now, and deletes its keys.
+  /// Revokes the lease and deletes its keys.
   case revoke(LeaseID)
-  /// The leader's own: the leases' clock has come so far, in milliseconds, and these have ended by
-  /// it. What was renewed before this in the log lives on.
+  /// Advances the lease clock to `clock` milliseconds and expires the leases in `ended`, except
+  /// those renewed earlier in the log. Only the leader proposes this.
   case pass(clock: UInt64, ended: [LeaseID])
 }
 
-/// A lease as an answer shows it.
+/// A lease as reported to clients.
 public struct LeaseView: Hashable, Sendable {
   public let id: LeaseID
-  /// The whole time that a renewal gives it, in milliseconds.
+  /// The granted TTL, in milliseconds.
   public let timeToLive: UInt64
-  /// Milliseconds that are left of it now.
+  /// The remaining TTL, in milliseconds.
   public let left: UInt64
-  /// Its keys, in their order; empty unless they were asked for.
+  /// The attached keys in ascending order. Empty unless requested.
   public let keys: [Bytes]
 
   public init(id: LeaseID, timeToLive: UInt64, left: UInt64, keys: [Bytes] = []) {
@@ -36,7 +36,7 @@ extension LeaseOperation {
     static let grant: UInt8 = 1
     static let renew: UInt8 = 2
     static let revoke: UInt8 = 3
-    static let pass: UInt8 = 4
+    static let expire: UInt8 = 4
   }
 
   var encodedSize: Int {
@@ -61,13 +61,13 @@ extension LeaseOperation {
       writer.write(Code.revoke)
       writer.write(lease.number)
     case .pass(let clock, let leases):
-      writer.write(Code.pass)
+      writer.write(Code.expire)
       writer.write(clock)
       leases.write(to: &writer)
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
     case Code.grant:
@@ -75,7 +75,7 @@ extension LeaseOperation {
       self = .grant(id: id == 0 ? nil : LeaseID(id), timeToLive: try reader.readUInt64())
     case Code.renew: self = .renew(try [LeaseID](from: &reader))
     case Code.revoke: self = .revoke(LeaseID(try reader.readUInt64()))
-    case Code.pass:
+    case Code.expire:
       self = .pass(clock: try reader.readUInt64(), ended: try [LeaseID](from: &reader))
     default: throw .unknown("lease operation", value: UInt64(code))
     }
@@ -93,15 +93,15 @@ extension LeaseView {
     for key in keys { writer.write(sized: key) }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let id = LeaseID(try reader.readUInt64())
     let timeToLive = try reader.readUInt64()
-    let left = try reader.readUInt64()
+    let remaining = try reader.readUInt64()
     var keys: [Bytes] = []
     for _ in 0..<(try reader.readUInt32()) {
       keys.append(try reader.readSized(limit: Limits.bytes))
     }
-    self.init(id: id, timeToLive: timeToLive, left: left, keys: keys)
+    self.init(id: id, timeToLive: timeToLive, left: remaining, keys: keys)
   }
 }
 
@@ -111,7 +111,7 @@ extension [LeaseID] {
     for lease in self { writer.write(lease.number) }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self = []
     for _ in 0..<(try reader.readCount(limit: Limits.leases)) {
       append(LeaseID(try reader.readUInt64()))

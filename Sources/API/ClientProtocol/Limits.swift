@@ -1,49 +1,52 @@
 internal import Determinism
 
-/// Bounds of the binary forms. They only keep damaged or hostile bytes from costing memory or
-/// stack: what a client may store is limited more tightly by `SizeLimits`.
+/// Decoding limits, which keep corrupt or malicious input from exhausting memory or stack.
+/// `SizeLimits` has the tighter limits on stored data.
 enum Limits {
-  /// The one version that is written and read.
+  /// The only supported encoding version.
   static let formatVersion: UInt8 = 1
   /// Longest key or value, in bytes: the longest payload of an entry.
   static let bytes = 16 << 20
   /// Longest host:port or message, in bytes; a message may quote a key.
   static let text = 64 << 10
-  /// Transactions within transactions: each level costs a few stack frames when it is read and
-  /// applied; etcd's clients nest one or two.
+  /// Maximum transaction nesting depth. Each level costs a few stack frames to decode and apply;
+  /// etcd clients use one or two.
   static let nesting = 8
-  /// Comparisons and steps of one command, all levels together: eight times what the API admits by
-  /// default.
+  /// Maximum number of comparisons and steps in a command, across all nesting levels: eight times
+  /// the API's default limit.
   static let steps = 1024
-  /// Items of a page: a page is bounded by its bytes, and an item has at least this many.
+  /// Minimum encoded size of a key-value pair, in bytes. Bounds the item count of a page by its
+  /// size.
   static let itemBytes = 33
-  /// Claims of the virtual IP that are remembered: a person's view of the last moves.
+  /// Number of virtual IP claims retained, so that operators can see recent failovers.
   static let claims = 64
-  /// Longest time that a claim of the virtual IP may say it lasts: a kernel's lifetime of an
-  /// address is seconds.
+  /// Maximum `linger` of a virtual IP claim. Kernel address lifetimes are on the order of seconds.
   static let linger = TimeSpan.seconds(60)
-  /// Service addresses of a cluster: a hundred have been measured, and the guard keeps some
-  /// descriptors for each.
+  /// Maximum number of service addresses in a cluster. Measured with 100; the guard process keeps
+  /// several file descriptors for each.
   static let services = 256
-  /// Past holds of a service address that are remembered, for people.
-  static let pastHolds = 16
-  /// Longest time for which a node may answer for a service address after it last asked.
+  /// Number of past assignments of a service address retained for operators.
+  static let pastAssignments = 16
+  /// Maximum time a node may keep serving a service address after its last renewal request.
   static let serviceLinger = TimeSpan.seconds(120)
-  /// Leases in one command: those of a whole large client, renewed together.
+  /// Maximum number of leases in a command, enough for a large client to renew all its leases at
+  /// once.
   static let leases = 10_000
-  /// Longest name of an operation or of a lock, in bytes.
+  /// Maximum length of an idempotency key or lock name, in bytes.
   static let name = 1024
   /// Longest name of a user or a role, in bytes.
   static let userName = 128
-  /// Longest salt or key of a password's record, in bytes.
+  /// Maximum length of the salt or key in a password hash, in bytes.
   static let secret = 64
-  /// Changes of rights in one command.
-  static let rightsChanges = 1000
-  /// Nodes in a status: more than any cluster has.
+  /// Maximum number of user and role changes in a command.
+  static let authChanges = 1000
+  /// Maximum number of nodes in a status response; larger than any real cluster.
   static let nodes = 256
-  /// Further addresses of a group: a guard holds eight on one connection.
+  /// Maximum number of additional addresses in a group. The guard process holds eight per
+  /// connection.
   static let groupedAddresses = 7
-  /// Backends of a balancer, and the largest weight. Their product bounds the bucket table's cost.
+  /// Maximum number of load balancer backends. Multiplied by `backendWeight`, this bounds the cost
+  /// of the bucket table.
   static let backends = 64
   static let backendWeight: UInt8 = 32
 }

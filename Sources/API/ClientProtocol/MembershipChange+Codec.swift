@@ -2,7 +2,7 @@ public import BinaryCodec
 public import RaftTypes
 
 extension Member {
-  /// At most so many bytes: numbers, lengths, prospect, and the addresses.
+  /// An upper bound in bytes: the fixed-size fields plus both addresses.
   var encodedSize: Int { 40 + peerAddress.utf8.count + clientAddress.utf8.count }
 }
 
@@ -12,8 +12,8 @@ extension MembershipChange: BinaryCoded {
     case .add(let member), .addLearner(let member), .replace(_, let member):
       16 + member.encodedSize
     case .promote, .demote, .remove: 16
-    case .move(let places):
-      places.reduce(8) { $0 + 16 + $1.peerAddress.utf8.count + $1.clientAddress.utf8.count }
+    case .move(let endpoints):
+      endpoints.reduce(8) { $0 + 16 + $1.peerAddress.utf8.count + $1.clientAddress.utf8.count }
     }
   }
 
@@ -38,18 +38,18 @@ extension MembershipChange: BinaryCoded {
       writer.write(UInt8(6))
       writer.write(node.number)
       MembershipFormat.write(member, to: &writer)
-    case .move(let places):
+    case .move(let endpoints):
       writer.write(UInt8(7))
-      writer.write(UInt32(places.count))
-      for place in places {
-        writer.write(place.id.number)
-        writer.write(text: place.peerAddress)
-        writer.write(text: place.clientAddress)
+      writer.write(UInt32(endpoints.count))
+      for endpoint in endpoints {
+        writer.write(endpoint.id.number)
+        writer.write(text: endpoint.peerAddress)
+        writer.write(text: endpoint.clientAddress)
       }
     }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
     case 1: self = .add(try MembershipFormat.readMember(from: &reader))
@@ -61,15 +61,15 @@ extension MembershipChange: BinaryCoded {
       let node = NodeID(try reader.readUInt64())
       self = .replace(node, with: try MembershipFormat.readMember(from: &reader))
     case 7:
-      var places: [MemberPlace] = []
+      var endpoints: [MemberEndpoints] = []
       for _ in 0..<(try reader.readCount(limit: Limits.nodes)) {
-        places.append(
-          MemberPlace(
+        endpoints.append(
+          MemberEndpoints(
             id: NodeID(try reader.readUInt64()),
             peerAddress: try reader.readText(limit: Limits.text),
             clientAddress: try reader.readText(limit: Limits.text)))
       }
-      self = .move(places)
+      self = .move(endpoints)
     default: throw .unknown("membership change", value: UInt64(code))
     }
   }

@@ -2,18 +2,19 @@ public import BinaryCodec
 public import Determinism
 public import RaftTypes
 
-/// The configuration in force, and how far each member follows.
+/// The current cluster configuration and each member's replication progress.
 public struct MembershipView: Hashable, Sendable {
   public let membership: Membership
-  /// Where it stands in the log.
+  /// The log index of the configuration entry.
   public let index: LogIndex
-  /// Whether it is chosen, or still on its way.
+  /// Whether the configuration entry is committed.
   public let isCommitted: Bool
-  /// Nil: no leader is known, and this is the answering node's own, possibly old, view.
+  /// Nil if no leader is known, in which case this is the responding node's own, possibly stale,
+  /// view.
   public let leader: NodeID?
-  /// Where the answering node's log ends.
+  /// The responding node's last log index.
   public let last: LogIndex
-  /// How much of the leader's log each member holds durably; empty without a leader.
+  /// The match index of each member. Empty if there is no leader.
   public let matches: SortedMap<NodeID, LogIndex>
 
   public init(
@@ -47,11 +48,11 @@ extension MembershipView: BinaryCoded {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     membership = try MembershipFormat.readMembership(from: &reader)
     index = LogIndex(try reader.readUInt64())
     isCommitted = try reader.readBool()
-    leader = try reader.readOptional { (inner: inout ByteReader) throws(DecodingFault) in
+    leader = try reader.readOptional { (inner: inout ByteReader) throws(BinaryDecodingError) in
       NodeID(try inner.readUInt64())
     }
     last = LogIndex(try reader.readUInt64())

@@ -1,23 +1,25 @@
 package import BinaryCodec
 
-/// What a node's process and host report in its status. Durations are at most a second old.
+/// Process and host information in a node's status. The durations are at most one second out of
+/// date.
 package struct NodeDetails: Hashable, Sendable {
   package var host = ""
   package var version = ""
   package var uptimeSeconds: UInt64 = 0
-  /// Since its last backup snapshot; nil if it has made none.
+  /// The age of the node's last backup snapshot, or nil if it has made none.
   package var backupAgeSeconds: UInt64?
-  /// Until its first certificate expires; nil without TLS.
+  /// Time until the earliest certificate expiry, or nil without TLS.
   package var certificateSecondsLeft: UInt64?
-  /// A learner has every write that was acknowledged this long ago. Nil for a voter.
+  /// A learner's replication lag: it has every write that was acknowledged at least this long ago.
+  /// Nil for a voter.
   package var lagMilliseconds: UInt64?
   package var isWitness = false
   package var isPreferredLeader = false
 
   package init() {}
 
-  package init(from reader: inout ByteReader) throws(DecodingFault) {
-    func optional() throws(DecodingFault) -> UInt64? {
+  package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    func optional() throws(BinaryDecodingError) -> UInt64? {
       try reader.readBool() ? try reader.readUInt64() : nil
     }
     host = try reader.readText(limit: Limits.text)

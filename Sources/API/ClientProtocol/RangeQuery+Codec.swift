@@ -13,7 +13,7 @@ extension RangeQuery: BinaryCoded {
     writer.write(optional: after) { $0.write(sized: $1) }
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let range = try KeyRange(from: &reader)
     let revision = try reader.readBool() ? Revision(try reader.readUInt64()) : nil
     let orderCode = try reader.readUInt8()
@@ -42,7 +42,7 @@ extension RangeResult: BinaryCoded {
     writer.write(readRevision.number)
   }
 
-  public init(from reader: inout ByteReader) throws(DecodingFault) {
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self.init(
       items: try [KeyValue](from: &reader), count: try reader.readUInt64(),
       more: try reader.readBool(), readRevision: Revision(try reader.readUInt64()))

@@ -2,9 +2,9 @@ public import BinaryCodec
 
 /// Reads the keys of a range, at the newest or at an older revision.
 public struct RangeQuery: Hashable, Sendable {
-  /// The order of keys in which items come.
+  /// The key order of the results.
   public enum Order: UInt8, Hashable, Sendable { case ascending = 0, descending = 1 }
-  /// How much of each key the answer holds.
+  /// Whether a range read returns keys and values, only keys, or only a count.
   public enum Content: UInt8, Hashable, Sendable {
     case keysAndValues = 0
     /// Items without their values.
@@ -14,16 +14,16 @@ public struct RangeQuery: Hashable, Sendable {
   }
 
   public var range: KeyRange
-  /// Nil: the newest.
+  /// The revision to read, or nil for the latest.
   public var revision: Revision?
   public var order: Order
   public var content: Content
-  /// At most so many items; nil: no limit of its own.
+  /// The maximum number of items, or nil for no client-specified limit.
   public var limit: UInt32?
-  /// The page ends before the item that would exceed so many bytes of keys and values (it always
-  /// has one item); nil: no limit of its own.
+  /// The maximum total size of a page's keys and values, or nil for no client-specified limit. The
+  /// first item is returned even if it is larger.
   public var maxBytes: UInt32?
-  /// Continue behind this key, in `order`: the last key of the page before.
+  /// The last key of the previous page. The read continues after it, in `order`.
   public var after: Bytes?
 
   public init(
@@ -41,11 +41,11 @@ public struct RangeQuery: Hashable, Sendable {
   }
 }
 
-/// A page of a range.
+/// One page of the results of a range read.
 public struct RangeResult: Hashable, Sendable {
   public let items: [KeyValue]
-  /// Keys in the whole range at that revision, not only in this page (`after` does not lower it).
-  /// 0 in a page behind `after` of a revision that is not the newest: it is not counted anew.
+  /// The number of keys in the whole range at the read revision, regardless of `after`. 0 for a
+  /// continuation page of an older revision, which is not recounted.
   public let count: UInt64
   /// Whether more items follow this page.
   public let more: Bool

@@ -1,15 +1,17 @@
-/// The sizes that a client may store, the same for every protocol and every tool: what one of them
-/// accepts, the others must be able to read and to write again.
+/// Limits on stored data, shared by every protocol and tool so that data accepted by one can be
+/// read and rewritten by the others.
 ///
-/// They are checked before a command enters the log, never when it is applied, so they can change
-/// without a new level.
+/// The limits are checked before a command enters the log, never when it is applied, so they can
+/// change without a new feature level.
 package enum SizeLimits {
-  /// Longest key. A key stands in every URL, cursor and tree node; 4 KiB is the longest file path.
+  /// Maximum key size. Keys appear in URLs, cursors and tree nodes; 4 KiB fits the longest file
+  /// path.
   package static let keyBytes = 4 << 10
   /// Longest bound of a range. Clients page by appending a zero byte to the last key.
   package static let boundBytes = keyBytes + 1
-  /// Longest value: etcd's default limit for a whole request, so every value of an etcd fits.
+  /// Maximum value size. This is etcd's default limit for a whole request, so any value imported
+  /// from etcd fits.
   package static let valueBytes = 1536 << 10
-  /// Comparisons and operations of a transaction; etcd's default.
+  /// Maximum number of comparisons and operations in a transaction; etcd's default.
   package static let transactionOperations = 128
 }

@@ -1,43 +1,43 @@
-/// A call that may be answered more than once, or after a long time, and that either side can end.
-/// On the server's event loop, as everything of a `CallPort`.
+/// A streaming or long-running call that either side can end. Like `ClientCallPort`, it is confined
+/// to the server's event loop.
 package protocol Subscription: AnyObject {
-  /// The subscriber has room for the next reply. Exactly one `hear` follows, at any later moment on
-  /// the event loop or before this returns, unless `cancel` comes first. Until then a port keeps no
-  /// more for a subscriber than where it stands: what it misses is read from history.
+  /// Requests the next update. `Subscriber.receive` is called exactly once, possibly before this
+  /// method returns, unless `cancel` is called first. Between requests the port stores only the
+  /// subscriber's position; missed events are read from history.
   func next()
-  /// The subscriber wants to hear how far it was told, as soon as that is everything up to now.
-  func askProgress()
-  /// Nobody listens any more; the subscriber hears nothing after this.
+  /// Requests a progress notification as soon as the subscriber has caught up.
+  func requestProgress()
+  /// Ends the subscription. The subscriber receives nothing afterward.
   func cancel()
 }
 
 extension Subscription {
-  /// Of what has no progress.
-  package func askProgress() {}
+  /// The default, for subscriptions without progress notifications.
+  package func requestProgress() {}
 }
 
-/// Whoever subscribed.
+/// The consumer of a `Subscription`.
 package protocol Subscriber: AnyObject {
-  func hear(_ news: News)
+  func receive(_ update: WatchUpdate)
 }
 
-/// What a subscriber hears when it has asked for the next reply.
-package enum News: Hashable, Sendable {
+/// The item delivered to a subscriber in response to `Subscription.next()`.
+package enum WatchUpdate: Hashable, Sendable {
   case reply(ClientReply)
-  /// Nothing more follows.
-  /// - Parameter reason: nil when all was said.
+  /// The subscription has ended.
+  /// - Parameter reason: Nil if it ended normally.
   case end(_ reason: ClientError?)
 }
 
-extension CallPort {
-  /// Of a node whose calls are all answered at once.
+extension ClientCallPort {
+  /// The default, for ports that do not support streaming.
   package func subscribe(
     _ call: ClientCall, for subscriber: any Subscriber
-  ) -> any Subscription { NoSubscription(for: subscriber) }
+  ) -> any Subscription { UnavailableSubscription(for: subscriber) }
 }
 
-/// Ends as soon as it is asked.
-private final class NoSubscription: Subscription {
+/// A subscription that fails with a retryable error on the first `next()`.
+private final class UnavailableSubscription: Subscription {
   private var subscriber: (any Subscriber)?
 
   init(for subscriber: any Subscriber) { self.subscriber = subscriber }
@@ -45,7 +45,7 @@ private final class NoSubscription: Subscription {
   func next() {
     let subscriber = subscriber
     self.subscriber = nil
-    subscriber?.hear(
+    subscriber?.receive(
       .end(
         ClientError(
           .starting, "this node cannot serve the stream now; use another node, or retry later",

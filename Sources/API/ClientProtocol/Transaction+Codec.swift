@@ -24,11 +24,11 @@ extension Transaction {
   }
 
   /// - Parameters:
-  ///   - nesting: how deep this one stands; 1 for the outermost.
-  ///   - budget: how many comparisons and steps may still come.
+  ///   - nesting: The transaction's depth; 1 for the outermost.
+  ///   - budget: The remaining number of comparisons and steps allowed.
   init(
     from reader: inout ByteReader, nesting: Int, budget: inout Int
-  ) throws(DecodingFault) {
+  ) throws(BinaryDecodingError) {
     guard nesting <= Limits.nesting else {
       throw .tooLong(length: nesting, limit: Limits.nesting)
     }
@@ -42,7 +42,7 @@ extension Transaction {
 
   private static func readBranch(
     from reader: inout ByteReader, nesting: Int, budget: inout Int
-  ) throws(DecodingFault) -> [Step] {
+  ) throws(BinaryDecodingError) -> [Step] {
     let count = try readCount(from: &reader, budget: &budget)
     var steps: [Step] = []
     steps.reserveCapacity(count)
@@ -54,7 +54,7 @@ extension Transaction {
 
   private static func readCount(
     from reader: inout ByteReader, budget: inout Int
-  ) throws(DecodingFault) -> Int {
+  ) throws(BinaryDecodingError) -> Int {
     let count = try reader.readCount(limit: budget)
     budget -= count
     return count
@@ -88,7 +88,7 @@ extension Transaction {
 
   private static func readStep(
     from reader: inout ByteReader, nesting: Int, budget: inout Int
-  ) throws(DecodingFault) -> Step {
+  ) throws(BinaryDecodingError) -> Step {
     let code = try reader.readUInt8()
     switch code {
     case Code.put: return .put(try Put(from: &reader))
@@ -133,7 +133,7 @@ extension Comparison {
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let range = try KeyRange(from: &reader)
     let relationCode = try reader.readUInt8()
     guard let relation = Relation(rawValue: relationCode) else {
@@ -147,7 +147,9 @@ extension Comparison {
     writer.write(number)
   }
 
-  private static func readTarget(from reader: inout ByteReader) throws(DecodingFault) -> Target {
+  private static func readTarget(from reader: inout ByteReader) throws(BinaryDecodingError)
+    -> Target
+  {
     let code = try reader.readUInt8()
     switch code {
     case Code.version: return .version(try reader.readUInt64())

@@ -7,80 +7,84 @@ package import NIOCore
 internal import NIOHTTP2
 internal import RaftTypes
 
-/// etcd's API of a node, on one event loop: whoever speaks HTTP/2 is handed to it, and so are the
-/// JSON documents for `/v3`.
+/// Serves a node's etcd API on one event loop: gRPC on all HTTP/2 connections, and the JSON gateway
+/// under `/v3`.
 package final class EtcdServer {
-  let node: any EtcdPort
+  let node: any EtcdNodeDelegate
   let services: Services
   let settings: EtcdSettings
   private let loop: any EventLoop
-  /// See `Limits.transactionResponseBytes`; tests choose less.
+  /// A variable, so that tests can lower it.
   var transactionResponseBytes = Limits.transactionResponseBytes
   var connections: [ObjectIdentifier: GRPCConnection] = [:]
-  /// See `Limits.unfinishedBytes`.
-  var unfinishedBytes = 0
-  /// See `Limits.nodeUnsentBytes`.
+  /// The buffered bytes of incomplete requests, bounded by `Limits.partialRequestBytes`.
+  var partialRequestBytes = 0
+  /// The unsent response bytes of all connections, compared against `Limits.nodeUnsentBytes`.
   var unsentBytes = 0
-  let calls = Admission(capacity: Limits.runningBytes)
-  let responses = Admission(capacity: Limits.nodeResponseBytes)
-  let documents = Admission(capacity: Limits.nodeDocumentBytes)
-  /// See `Limits.nodeEventBytes`; tests choose less.
-  var events = Admission(capacity: Limits.nodeEventBytes)
-  let chunks: ChunkScheduler
-  /// In the order of `Methods.all`.
-  package let statistics = Methods.all.map(MethodStatistics.init)
-  /// Of gRPC messages, since the start.
+  let callBudget = WeightedSemaphore(capacity: Limits.runningBytes)
+  let responseBudget = WeightedSemaphore(capacity: Limits.nodeResponseBytes)
+  let jsonBudget = WeightedSemaphore(capacity: Limits.nodeDocumentBytes)
+  /// Bounds the memory of unsent watch events. Tests substitute a smaller capacity.
+  var eventBudget = WeightedSemaphore(capacity: Limits.nodeEventBytes)
+  let chunkScheduler: ChunkScheduler
+  /// Per-method statistics, in the order of `RPCMethods.all`.
+  package let statistics = RPCMethods.all.map(MethodStatistics.init)
+  /// The total size of the gRPC messages received since startup.
   package internal(set) var receivedBytes: UInt64 = 0
   package internal(set) var sentBytes: UInt64 = 0
-  /// The version of etcd whose API this is.
+  /// The etcd version reported to clients.
   package static let emulatedVersion = Limits.version
 
-  /// - Parameter services: of the same node as `port`, on `loop`.
+  /// - Parameter services: Must belong to the same node as `port` and run on `loop`.
   package init(
-    on loop: any EventLoop, port: any EtcdPort, services: Services,
+    on loop: any EventLoop, port: any EtcdNodeDelegate, services: Services,
     settings: EtcdSettings = EtcdSettings()
   ) {
     self.settings = settings
-    chunks = ChunkScheduler(loop)
+    chunkScheduler = ChunkScheduler(loop)
     self.loop = loop
     self.services = services
     node = port
   }
 
-  /// A restored cluster has another history, which clients must not compare with the old one.
+  /// The cluster ID in response headers. It includes the recovery epoch, because clients must not
+  /// confuse a restored cluster's history with the old one.
   private(set) lazy var cluster: UInt64 = {
     guard let cluster = node.cluster else { return 0 }
     return cluster.number &+ (cluster.epochWord &- 1) &* 0x9e37_79b9_7f4a_7c15
   }()
 
-  /// Seconds of silence since a leader was known, while anybody listens.
-  private var leaderless = 0
-  private var clock: RepeatedTask?
+  /// Counted only while there are open connections.
+  private var secondsWithoutLeader = 0
+  private var timer: RepeatedTask?
 
-  /// Once a second: ends what relies on a leader, and finds clients that are gone.
+  /// Runs once per second: fails calls that require a leader during an outage, and detects dead
+  /// clients.
   private func tick() {
-    leaderless = node.leader == nil ? leaderless + 1 : 0
+    secondsWithoutLeader = node.leader == nil ? secondsWithoutLeader + 1 : 0
     for connection in Array(connections.values) {
-      if leaderless == Limits.secondsWithoutLeader { connection.endLeaderless() }
+      if secondsWithoutLeader == Limits.secondsWithoutLeader {
+        connection.failCallsRequiringLeader()
+      }
       connection.tick()
     }
     guard connections.isEmpty else { return }
-    clock?.cancel()
-    clock = nil
+    timer?.cancel()
+    timer = nil
   }
 
-  private func startClock() {
-    guard clock == nil else { return }
-    let this = NIOLoopBound(self, eventLoop: loop)
-    clock = loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
-      this.value.tick()
+  private func startTimer() {
+    guard timer == nil else { return }
+    let loopBound = NIOLoopBound(self, eventLoop: loop)
+    timer = loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
+      loopBound.value.tick()
     }
   }
 
-  /// Serves a connection whose first bytes are those of HTTP/2; they are read next.
-  /// - Parameter credential: the name in the client's certificate, if any.
+  /// Installs the gRPC handlers on a connection whose next bytes are the HTTP/2 preface.
+  /// - Parameter credential: The name in the client's certificate, if any.
   package func serve(_ channel: any Channel, _ credential: Credential? = nil) throws {
-    startClock()
+    startTimer()
     var connection = NIOHTTP2Handler.ConnectionConfiguration()
     connection.initialSettings = [
       HTTP2Setting(parameter: .maxConcurrentStreams, value: Limits.streams),
@@ -90,8 +94,8 @@ package final class EtcdServer {
     connection.controlFrameRateLimit.maximumCount = Limits.streams
     connection.controlFrameRateLimit.windowLength = .microseconds(100)
     connection.maximumBufferedControlFrames = Limits.controlFrames
-    // They guard who passes requests on as HTTP/1.1. Here a few fields are compared, and messages
-    // carry their own lengths.
+    // These checks protect proxies that translate to HTTP/1.1. This server only compares a few
+    // fields, and gRPC messages carry their own lengths.
     connection.headerBlockValidation = .disabled
     connection.contentLengthValidation = .disabled
     var stream = NIOHTTP2Handler.StreamConfiguration()
@@ -109,30 +113,30 @@ package final class EtcdServer {
   ///   - timeout: the client's deadline in milliseconds, if it has one.
   func open(
     _ path: String, timeout: UInt32?, _ credential: Credential? = nil, to output: any CallOutput
-  ) throws(Status) -> OpenCall {
-    guard let index = Methods.indexByPath[path] else {
-      throw Status(.unimplemented, "unknown service or method \(path)")
+  ) throws(GRPCStatus) -> ActiveCall {
+    guard let index = RPCMethods.indexByPath[path] else {
+      throw GRPCStatus(.unimplemented, "unknown service or method \(path)")
     }
     let timeout = timeout.map { TimeSpan.milliseconds(UInt64($0)) }
-    return OpenCall(
-      Methods.all[index], statistics[index], on: self, timeout: timeout, credential, to: output)
+    return ActiveCall(
+      RPCMethods.all[index], statistics[index], on: self, timeout: timeout, credential, to: output)
   }
 
-  /// Begins a call that came as JSON.
-  /// - Parameter place: its path below `/v3`.
-  package func begin(_ place: String, _ body: Bytes, _ credential: Credential? = nil)
-    -> DocumentCall?
+  /// Starts a JSON gateway call.
+  /// - Parameter path: The request path after `/v3`.
+  package func startGatewayCall(_ path: String, _ body: Bytes, _ credential: Credential? = nil)
+    -> GatewayCall?
   {
-    guard let method = Methods.byPlace[place] else { return nil }
-    let call = DocumentCall(method, on: self)
-    call.begin(body) { output throws(Status) in
+    guard let method = RPCMethods.byGatewayPath[path] else { return nil }
+    let call = GatewayCall(method, on: self)
+    call.begin(body) { output throws(GRPCStatus) in
       guard self.services.pendingCalls < Limits.inFlight else { throw .tooManyRequests }
       return try self.open(method.path, timeout: nil, credential, to: output)
     }
     return call
   }
 
-  /// The answer to `/version`.
+  /// The response body for `/version`.
   package var version: Bytes {
     var json = JSONWriter()
     json.beginObject()
@@ -143,24 +147,24 @@ package final class EtcdServer {
     return json.bytes[...]
   }
 
-  /// The answer to `/health`, and its HTTP status.
+  /// Returns the HTTP status and response body for `/health`.
   package func health(withLeader: Bool) -> (Int, Bytes) {
     var reason = ""
     if withLeader, node.leader == nil {
       reason = "RAFT NO LEADER"
-    } else if withLeader, services.isRewound {
+    } else if withLeader, services.isReplayingLog {
       reason = "CATCHING UP AFTER A RESTART"
     }
     var json = JSONWriter()
     json.beginObject()
-    // A text, as clients expect.
+    // etcd clients expect a string here, not a Boolean.
     json.member("health", reason.isEmpty ? "true" : "false")
     json.member("reason", reason)
     json.endObject()
     return (reason.isEmpty ? 200 : 503, json.bytes[...])
   }
 
-  /// Sends clients elsewhere: what they have asked is answered, and what goes on for ever ends.
+  /// Sends GOAWAY on all connections. Pending calls complete, and long-lived ones are ended.
   package func drain() {
     for connection in Array(connections.values) { connection.drain() }
   }

@@ -1,20 +1,20 @@
 package import ClientProtocol
 
-/// Where a client connects and how long it tries.
+/// The endpoints, timeouts and credentials of a client.
 public struct ClientConfiguration: Sendable {
-  /// In order of preference: the virtual address first, then the nodes. Never empty.
+  /// The endpoints in order of preference: the virtual IP first, then the nodes. Never empty.
   public var endpoints: [Endpoint]
   /// How long one operation may take in all, retries included.
   public var deadline: Duration
-  /// How long one attempt may take to connect. A live node on a local network accepts within a
-  /// round trip; a missing one must not eat the deadline.
+  /// The connect timeout of one attempt. It is short because a live node on a local network accepts
+  /// within a round trip, and an unreachable one must not use up the deadline.
   public var connectTimeout: Duration
-  /// How long one attempt may wait for its reply before another endpoint is asked.
+  /// How long one attempt may wait for its reply before another endpoint is tried.
   public var replyTimeout: Duration
   public var backoff: Backoff
-  /// Whom to trust at endpoints of `https://`, and who this client is there.
+  /// The trusted CA and the client certificate for `https://` endpoints.
   public var encryption = ClientEncryption()
-  /// Nil: nobody, or whoever the process stands for.
+  /// If nil, the process-wide default credentials are used, or none if there is no default.
   public var credentials: ClientCredentials?
   /// Replaces `encryption`, and is called for each new connection.
   package var encryptionSource: (@Sendable () -> ClientEncryption)?
@@ -41,17 +41,20 @@ public struct ClientConfiguration: Sendable {
   package var defaultCredentials: DefaultCredentials?
 
   var effectiveCredentials: ClientCredentials? {
-    credentials ?? (isForeign ? nil : defaultCredentials?.current)
+    credentials ?? (isExternalCluster ? nil : defaultCredentials?.current)
   }
   /// The `Authorization` header.
   var authorization: String? { effectiveCredentials?.authorization }
-  /// The endpoints are another system's, which must not learn this process's password.
-  var isForeign = false
+  /// Whether the endpoints belong to another system, which must not receive this process's
+  /// password.
+  var isExternalCluster = false
 
   /// Whether `error` rejects the default credentials, and different ones are available now.
   /// - Parameter used: `authorization` as it was before the request.
   func reloadsCredentials(after error: ClientError, used: String?) -> Bool {
-    guard error.code == .unauthenticated, credentials == nil, !isForeign else { return false }
+    guard error.code == .unauthenticated, credentials == nil, !isExternalCluster else {
+      return false
+    }
     defaultCredentials?.reload()
     return authorization != used
   }

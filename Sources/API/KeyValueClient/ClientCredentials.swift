@@ -2,9 +2,10 @@ internal import JSONText
 
 /// How a client authenticates.
 public enum ClientCredentials: Hashable, Sendable {
-  /// A client that stays in use exchanges it for a token, and renews that as needed.
+  /// A user name and password. A long-lived client exchanges them for a token, and renews the token
+  /// as needed.
   case password(user: String, password: String)
-  /// From `POST /v1/login`.
+  /// A token issued by `POST /v1/login`.
   case token(String)
 
   /// The value of the header `Authorization`.
@@ -18,7 +19,7 @@ public enum ClientCredentials: Hashable, Sendable {
   }
 }
 
-// A password must not come into a log because somebody printed a configuration.
+// The descriptions omit secrets, so that logging a configuration cannot leak a password.
 extension ClientCredentials: CustomStringConvertible, CustomDebugStringConvertible {
   public var description: String {
     switch self {

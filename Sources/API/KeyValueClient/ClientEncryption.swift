@@ -1,8 +1,9 @@
-/// Whom a client trusts where connections are encrypted, and how it says who it is.
+/// A client's TLS settings: the trusted CA and an optional client certificate.
 public struct ClientEncryption: Hashable, Sendable {
-  /// Who must have signed the certificates of nodes, in PEM; nil: anybody whom this machine trusts.
+  /// The PEM certificate of the CA that signs node certificates. If nil, the system trust store is
+  /// used.
   public var authority: String?
-  /// The certificate that this client shows when it is asked, in PEM, and its key.
+  /// The PEM client certificate for mutual TLS. `key` is its private key.
   public var certificate: String?
   public var key: String?
   /// The name to ask nodes for (SNI) and to accept in their certificates, in place of the host's.

@@ -1,6 +1,6 @@
 internal import NetworkTypes
 
-/// Where the cluster's address, or one node, listens for clients.
+/// The host and port at which a node, or the cluster's virtual IP, accepts clients.
 public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
   /// A name, an IPv4 address, or an IPv6 address without brackets.
   public let host: String
@@ -25,22 +25,21 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     self.isSecure = isSecure
   }
 
-  /// The same place, encrypted as `other` is.
+  /// Returns this endpoint with the TLS setting of `other`.
   package func secured(as other: Endpoint) -> Endpoint {
     var copy = self
     copy.isSecure = other.isSecure
     return copy
   }
 
-  /// Whether the host means whatever machine it is used on: a loopback address, or a wildcard.
-  package var isOfThisMachine: Bool {
+  /// Whether the host is a loopback or wildcard address.
+  package var isLocal: Bool {
     host.hasPrefix("127.") || ["localhost", "::1", "0.0.0.0", "::"].contains(host)
   }
 
   public var description: String { HostPort(host: host, port: port).description }
 
-  /// The virtual address of a local cluster, then its nodes: what is asked when nothing was
-  /// configured.
+  /// The default endpoints: the virtual IP of a local cluster, then its nodes.
   public static let localCluster = [
     Endpoint(host: "127.0.0.100", port: 7379), Endpoint(host: "127.0.0.1", port: 7381),
     Endpoint(host: "127.0.0.1", port: 7382), Endpoint(host: "127.0.0.1", port: 7383),

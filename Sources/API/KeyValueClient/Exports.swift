@@ -1,13 +1,13 @@
-// What the client's functions take and answer, wherever it is declared: whoever imports
-// KeyValueClient needs no other module.
+// Re-exports the parameter and result types of the client API, so that users only need to import
+// KeyValueClient.
 @_exported public import typealias BinaryCodec.Bytes
-@_exported public import struct ClientProtocol.AddressReport
-@_exported public import enum ClientProtocol.AddressTier
+@_exported public import enum ClientProtocol.AssignmentReason
 @_exported public import struct ClientProtocol.ClientError
 @_exported public import struct ClientProtocol.ClusterStatus
 @_exported public import struct ClientProtocol.Comparison
 @_exported public import enum ClientProtocol.Consistency
 @_exported public import struct ClientProtocol.Delete
+@_exported public import enum ClientProtocol.FencingTier
 @_exported public import struct ClientProtocol.KeyEvent
 @_exported public import struct ClientProtocol.KeyRange
 @_exported public import struct ClientProtocol.KeyValue
@@ -15,6 +15,7 @@
 @_exported public import struct ClientProtocol.LeaseID
 @_exported public import struct ClientProtocol.LeaseView
 @_exported public import struct ClientProtocol.LockGuard
+@_exported public import enum ClientProtocol.MemberStatus
 @_exported public import struct ClientProtocol.NodeStatus
 @_exported public import struct ClientProtocol.Permission
 @_exported public import struct ClientProtocol.Put
@@ -25,10 +26,9 @@
 @_exported public import struct ClientProtocol.RoleView
 @_exported public import struct ClientProtocol.ServiceAddress
 @_exported public import struct ClientProtocol.ServiceHealth
-@_exported public import enum ClientProtocol.ServiceReason
-@_exported public import enum ClientProtocol.Standing
 @_exported public import struct ClientProtocol.Transaction
 @_exported public import struct ClientProtocol.TransactionResult
+@_exported public import struct ClientProtocol.VIPReport
 @_exported public import struct ClientProtocol.VirtualAddressStatus
 @_exported public import struct RaftTypes.ClusterID
 @_exported public import struct RaftTypes.DiskIncarnation

@@ -3,8 +3,8 @@ package import NIOCore
 internal import NIOPosix
 internal import Synchronization
 
-/// A client of the cluster: finds the leader, bounds every attempt, and never sends a write twice
-/// unless it is safe.
+/// A cluster client. It finds the leader, applies a timeout to every attempt, and retries a write
+/// only when that is safe.
 ///
 ///     let client = KeyValueClient()
 ///     try await client.put("greeting", "hello")
@@ -13,27 +13,27 @@ internal import Synchronization
 ///       print(item.keyText, item.valueText)
 ///     }
 ///
-/// Keys and values are bytes; text is stored as its UTF-8 (`Storable`).
+/// Keys and values are bytes; text is stored as UTF-8 (`Storable`).
 ///
-/// Every operation throws `ClientError`, whose `outcome` is a promise: `notApplied` was refused and
-/// is never found applied later; `unknown` may have happened, and the caller decides (pitfall 60).
-/// What is sent again on its own: reads; writes answered `notApplied`; writes that the cluster
-/// knows by a name and does once however often they come, which needs a cluster of level 2 and some
-/// 20 of them a second at most; writes whose caller said `ifUnknown: .sendAgain`.
+/// Every operation throws `ClientError`, whose `outcome` is a guarantee: a `notApplied` request
+/// will never take effect; an `unknown` one may have, and the caller decides whether to retry
+/// (pitfall 60). The client automatically retries reads, writes that failed as `notApplied`, writes
+/// with `ifUnknown: .sendAgain`, and writes that carry an idempotency key. Idempotency keys need
+/// feature level 2 and are limited to about 20 per second.
 ///
-/// Safe to use from many tasks; each request in flight has a connection of its own.
+/// Safe to use from many tasks; each request in flight has its own connection.
 public final class KeyValueClient: Sendable {
   public let configuration: ClientConfiguration
 
   let pool: ConnectionPool
-  let encryption: Encryption
+  let encryption: TLSConnector
   let group: any EventLoopGroup
-  let preference = Preference()
-  let names = OperationNames()
+  let preference = PreferredEndpointCache()
+  let idempotencyKeys = IdempotencyKeyGenerator()
   let tokens = TokenCache()
   private let inFlight = Mutex(0)
 
-  /// Connects to nothing yet.
+  /// Creates a client. Connections are opened on first use.
   public convenience init(_ configuration: ClientConfiguration = ClientConfiguration()) {
     self.init(configuration, group: MultiThreadedEventLoopGroup.singleton)
   }
@@ -42,8 +42,8 @@ public final class KeyValueClient: Sendable {
     self.configuration = configuration
     self.group = group
     encryption =
-      configuration.encryptionSource.map { Encryption(following: $0) }
-      ?? Encryption(configuration.encryption)
+      configuration.encryptionSource.map { TLSConnector(following: $0) }
+      ?? TLSConnector(configuration.encryption)
     pool = ConnectionPool(group: group, encryption: encryption)
   }
 
@@ -52,8 +52,8 @@ public final class KeyValueClient: Sendable {
   /// Closes the idle connections; those in use close when their reply has come.
   public func close() { pool.close() }
 
-  /// Counts an operation in, within `Limits.inFlight`.
-  func enter() throws(ClientError) {
+  /// Counts a request as in flight. Throws `overloaded` if `Limits.inFlight` has been reached.
+  func beginRequest() throws(ClientError) {
     let admitted = inFlight.withLock { count in
       guard count < Limits.inFlight else { return false }
       count += 1
@@ -67,15 +67,16 @@ public final class KeyValueClient: Sendable {
     }
   }
 
-  func leave() { inFlight.withLock { $0 -= 1 } }
+  func endRequest() { inFlight.withLock { $0 -= 1 } }
 }
 
-/// What to do with a write whose reply was lost, so that nobody knows whether it was applied.
+/// The retry policy for a write whose reply was lost, and which therefore may or may not have been
+/// applied.
 public enum UnknownOutcome: Hashable, Sendable {
   /// Throw `ClientError` with outcome `unknown`.
   case fail
-  /// Send it again. The caller knows that doing it twice is the same as doing it once, also when
-  /// another writer comes in between, and when the first copy is applied last: a frozen node may
-  /// send it long after the repetition was answered.
+  /// Resend the write. The caller guarantees that applying it twice is equivalent to applying it
+  /// once, even if another write comes in between, or if the first copy is applied last: a stalled
+  /// node may forward that copy long after the retry has completed.
   case sendAgain
 }

@@ -2,11 +2,11 @@ import Determinism
 
 /// The times and bounds of the guard.
 enum Limits {
-  /// How long a question on the segment waits for its answer. On one segment an answer takes well
-  /// below a millisecond; a slower one is heard after the claim, and raises the alarm then.
-  static let answer = TimeSpan.milliseconds(5)
-  /// How long silence after a question counts: as long as a claim may follow an election.
-  static let silence = TimeSpan.milliseconds(500)
+  /// How long a conflict probe waits. A response on one segment takes well under a millisecond; a
+  /// slower one is reported as a conflict after the claim.
+  static let probeTimeout = TimeSpan.milliseconds(5)
+  /// How long an unanswered probe stays valid: the longest expected gap between election and claim.
+  static let probeValidity = TimeSpan.milliseconds(500)
   /// When a claim is announced, from its start: at once; again for a switch that was still
   /// learning, for one that drops the first frame of a new port, and for caches that lock an entry
   /// for a second after a change (net.ipv4.neigh.default.locktime).
@@ -15,29 +15,29 @@ enum Limits {
   ]
   /// And from then on: after a partition heals, caches are right within this time.
   static let announcementPeriod = TimeSpan.seconds(30)
-  /// How often the holder asks whether a stranger has its address: alarms come within a second.
-  static let watchPeriod = TimeSpan.milliseconds(400)
-  /// DEFEND_INTERVAL of RFC 5227: a stranger is answered by one announcement in this time, so that
-  /// two hosts that are sure of themselves do not flood the segment.
-  static let defence = TimeSpan.seconds(10)
-  /// How often kvnode is told of the same stranger.
-  static let alarm = TimeSpan.seconds(1)
+  /// How often the holder probes for conflicts, so that they are reported within a second.
+  static let conflictProbePeriod = TimeSpan.milliseconds(400)
+  /// DEFEND_INTERVAL of RFC 5227: at most one defensive announcement per interval, so that two
+  /// conflicting hosts do not flood the network.
+  static let defendInterval = TimeSpan.seconds(10)
+  /// How often a conflict with the same host is reported to kvnode.
+  static let conflictReportInterval = TimeSpan.seconds(1)
   /// How often an address that somebody removes is put back during one claim: two could be
   /// accidents, a third is a program with another opinion.
   static let reassertions = 3
-  /// Peers of the socket that wait to be accepted: one, and another that is told to go.
+  /// The listen(2) backlog: one kvnode, plus others that will be rejected.
   static let backlog: Int32 = 4
-  /// Clients that are told of a move between two looks at kvnode's socket: each costs up to 0.1 ms
-  /// on a busy host, and a renewal that waits for all of a thousand could come too late.
-  static let ticklesOfTurn = 64
-  /// Those that wait for it: as many as a node knows of its predecessor's.
-  static let untold = 16 * 1024
-  /// How long the log is spared a line that would say the same.
-  static let silenceAboutTheSame = TimeSpan.seconds(60)
-  /// Descriptors that one turn hears of: three for each of 256 service addresses, and the rest.
-  static let readyOfTurn = 1024
-  /// Events of one poll that are read from one source before the others have their turn.
-  static let eventsOfTurn = 64
+  /// Each tickle ACK costs up to 0.1 ms on a busy host, so a batch of a thousand could make a
+  /// renewal late.
+  static let ticklesPerIteration = 64
+  /// As many connections as a node tracks for the previous holder.
+  static let maxPendingTickles = 16 * 1024
+  /// How long an identical log line is suppressed.
+  static let logRepeatInterval = TimeSpan.seconds(60)
+  /// Enough for three descriptors for each of 256 service addresses, plus the guard's own.
+  static let descriptorsPerIteration = 1024
+  /// Events read from one source before the others are served.
+  static let eventsPerIteration = 64
   /// PROBE_NUM, PROBE_MIN and ANNOUNCE_WAIT of RFC 5227. Without its random delays, so that all
   /// nodes become candidates together.
   static let detectionProbes = 3

@@ -1,10 +1,11 @@
 package import NetworkTypes
 package import RaftTypes
 
-/// The first message of a kvnode: who it is, and what it may ever ask for.
+/// The handshake from kvnode to vipguard: the node's identity and the only addresses that it may
+/// claim.
 package struct GuardHello: Hashable, Sendable {
   /// One address and the interface that it belongs on.
-  package struct Place: Hashable, Sendable {
+  package struct InterfaceAddress: Hashable, Sendable {
     /// Held as /32 or /128, whatever networks the interface has.
     package let address: IPAddress
     /// The interface's name, as `ip link` shows it.
@@ -15,34 +16,34 @@ package struct GuardHello: Hashable, Sendable {
       self.interface = interface
     }
 
-    /// Whether the kernel would take it for a name (dev_valid_name of net/core/dev.c), and people
-    /// can read it.
+    /// Whether the name is printable and valid for the kernel (dev_valid_name in net/core/dev.c).
     package static func isInterfaceName(_ name: String) -> Bool {
       (1...Limits.interfaceBytes).contains(name.utf8.count) && name != "." && name != ".."
         && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && $0 != 0x2F && $0 != 0x3A }
     }
   }
 
-  /// Terms are compared within one cluster: a node that is moved to another one begins anew.
+  /// Terms are compared only within one cluster, so they restart if the node joins another.
   package let cluster: ClusterID
   package let node: NodeID
-  /// In the order in which the guard reports them; claimed and released together.
-  package let places: [Place]
-  /// N: how long the kernel keeps an address that nobody renews, in seconds.
+  /// These addresses are claimed and released together. The guard reports on them in this order.
+  package let addresses: [InterfaceAddress]
+  /// How long the kernel keeps an address that is not renewed.
   package let lifetimeSeconds: UInt8
   /// The port that clients use at these addresses.
   package let port: UInt16
 
   package init(
-    cluster: ClusterID, node: NodeID, places: [Place], lifetimeSeconds: UInt8, port: UInt16
+    cluster: ClusterID, node: NodeID, addresses: [InterfaceAddress], lifetimeSeconds: UInt8,
+    port: UInt16
   ) {
     precondition(
-      !places.isEmpty && places.count <= Limits.addresses
+      !addresses.isEmpty && addresses.count <= Limits.addresses
         && Limits.lifetimeSeconds.contains(lifetimeSeconds),
-      "GuardHello: \(places.count) addresses, \(lifetimeSeconds) s")
+      "GuardHello: \(addresses.count) addresses, \(lifetimeSeconds) s")
     self.cluster = cluster
     self.node = node
-    self.places = places
+    self.addresses = addresses
     self.lifetimeSeconds = lifetimeSeconds
     self.port = port
   }

@@ -9,21 +9,20 @@ extension GuardReply {
       detected
   }
 
-  /// The packet.
   package var bytes: [UInt8] {
     var writer = ByteWriter(capacity: 64)
     writer.write(Limits.version)
     writer.write(kind.rawValue)
     switch self {
-    case .ready(let standings):
-      precondition(standings.count <= Limits.addresses, "GuardReply: \(standings.count) addresses")
-      writer.write(UInt8(standings.count))
-      for standing in standings { standing.write(to: &writer) }
-    case .unusable(let reason): writer.write(sentence: reason)
+    case .ready(let statuses):
+      precondition(statuses.count <= Limits.addresses, "GuardReply: \(statuses.count) addresses")
+      writer.write(UInt8(statuses.count))
+      for status in statuses { status.write(to: &writer) }
+    case .unusable(let reason): writer.write(message: reason)
     case .claimed(let term), .released(let term): writer.write(term.number)
-    case .refused(let term, let refusal):
+    case .refused(let term, let rejection):
       writer.write(term.number)
-      refusal.write(to: &writer)
+      rejection.write(to: &writer)
     case .lost(let term, let loss):
       writer.write(term.number)
       writer.write(loss.code.rawValue)
@@ -31,7 +30,7 @@ extension GuardReply {
       writer.write(term.number)
       writer.write(at.nanoseconds)
     case .detected(let user): writer.write(optional: user) { $0.write(raw: $1.bytes) }
-    case .carrier(let isThere): writer.write(isThere)
+    case .carrier(let hasCarrier): writer.write(hasCarrier)
     case .conflict(let address, let hardware):
       address.write(to: &writer)
       writer.write(raw: hardware.bytes)
@@ -54,8 +53,8 @@ extension GuardReply {
     }
   }
 
-  /// Reads one packet; throws when it is anything but what `bytes` writes.
-  package init(packet: Bytes) throws(DecodingFault) {
+  /// Decodes one packet. Throws if it is malformed.
+  package init(packet: Bytes) throws(BinaryDecodingError) {
     var reader = ByteReader(packet)
     try reader.expectVersion()
     let byte = try reader.readUInt8()
@@ -66,14 +65,14 @@ extension GuardReply {
       guard count <= Limits.addresses else {
         throw .tooLong(length: count, limit: Limits.addresses)
       }
-      var standings: [GuardStanding] = []
-      for _ in 0..<count { standings.append(try GuardStanding(from: &reader)) }
-      self = .ready(standings)
+      var statuses: [GuardedAddressStatus] = []
+      for _ in 0..<count { statuses.append(try GuardedAddressStatus(from: &reader)) }
+      self = .ready(statuses)
     case .unusable: self = .unusable(try reader.readText(limit: Limits.textBytes))
     case .claimed: self = .claimed(try reader.readTerm())
-    case .refused: self = .refused(try reader.readTerm(), try GuardRefusal(from: &reader))
+    case .refused: self = .refused(try reader.readTerm(), try GuardRejection(from: &reader))
     case .released: self = .released(try reader.readTerm())
-    case .lost: self = .lost(try reader.readTerm(), try GuardLoss(from: &reader))
+    case .lost: self = .lost(try reader.readTerm(), try AddressLossReason(from: &reader))
     case .announced:
       self = .announced(
         try reader.readTerm(), at: Instant(nanoseconds: try reader.readUInt64()))
@@ -86,22 +85,22 @@ extension GuardReply {
   }
 }
 
-extension GuardStanding {
+extension GuardedAddressStatus {
   func write(to writer: inout ByteWriter) {
     writer.write(raw: hardware.bytes)
     switch tier {
-    case .gate: writer.write(UInt8(1))
+    case .fence: writer.write(UInt8(1))
     case .lifetimeOnly(let reason):
       writer.write(UInt8(2))
-      writer.write(sentence: reason)
+      writer.write(message: reason)
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let hardware = try reader.readHardwareAddress()
     let code = try reader.readUInt8()
     switch code {
-    case 1: self.init(tier: .gate, hardware: hardware)
+    case 1: self.init(tier: .fence, hardware: hardware)
     case 2:
       let reason = try reader.readText(limit: Limits.textBytes)
       self.init(tier: .lifetimeOnly(reason), hardware: hardware)
@@ -110,7 +109,7 @@ extension GuardStanding {
   }
 }
 
-extension GuardRefusal {
+extension GuardRejection {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .staleTerm(let known):
@@ -122,11 +121,11 @@ extension GuardRefusal {
       writer.write(raw: hardware.bytes)
     case .unavailable(let reason):
       writer.write(UInt8(4))
-      writer.write(sentence: reason)
+      writer.write(message: reason)
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
     case 1: self = .staleTerm(known: try reader.readTerm())
@@ -138,7 +137,7 @@ extension GuardRefusal {
   }
 }
 
-extension GuardLoss {
+extension AddressLossReason {
   enum Code: UInt8 { case carrier = 1, deleted, expired }
 
   var code: Code {
@@ -149,7 +148,7 @@ extension GuardLoss {
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let byte = try reader.readUInt8()
     guard let code = Code(rawValue: byte) else { throw .unknown("loss", value: UInt64(byte)) }
     switch code {

@@ -2,74 +2,75 @@ package import Determinism
 package import NetworkTypes
 package import RaftTypes
 
-/// What a guard tells its kvnode; one packet each.
+/// A message from vipguard to kvnode, one per packet.
 package enum GuardReply: Hashable, Sendable {
-  /// It can do what the hello asks for, at these tiers, in the hello's order.
-  case ready([GuardStanding])
-  /// It cannot, and why; the connection ends.
+  /// The handshake succeeded. Carries one status per address, in handshake order.
+  case ready([GuardedAddressStatus])
+  /// The guard cannot serve the request, for this reason, and closes the connection.
   case unusable(String)
   /// The addresses are held in that term.
   case claimed(Term)
-  /// They are not.
-  case refused(Term, GuardRefusal)
-  /// Nothing is held any more; whatever was held in that term, or in any before, is gone.
+  /// The claim for that term was rejected.
+  case refused(Term, GuardRejection)
+  /// The addresses held in that term or any earlier one have been released.
   case released(Term)
-  /// Nothing is held any more, though nobody asked for it.
-  case lost(Term, GuardLoss)
-  /// The addresses of that term were announced then.
+  /// The addresses were lost without a release request.
+  case lost(Term, AddressLossReason)
+  /// The addresses of that term were announced on the network at this time.
   case announced(Term, at: Instant)
-  /// Whether every interface of the addresses has a link now; told when that changes, and after
-  /// `ready` when it is not so.
+  /// Whether all the addresses' interfaces have carrier. Sent on a change, and after `ready` if
+  /// false.
   case carrier(Bool)
-  /// Somebody with that hardware address says that it has one of the addresses.
+  /// The host with this MAC address claims one of the addresses.
   case conflict(IPAddress, HardwareAddress)
-  /// The result of `detect`: who uses one of the addresses, or nil if nobody does.
+  /// The result of `detect`: the MAC address of a conflicting host, or nil if there is none.
   case detected(HardwareAddress?)
 }
 
-/// How one address is kept.
-package struct GuardStanding: Hashable, Sendable {
-  package let tier: GuardTier
-  /// Of the interface: what the segment will hear the address from.
+package struct GuardedAddressStatus: Hashable, Sendable {
+  package let tier: GuardFencingTier
+  /// The MAC address of the interface on which the address is announced.
   package let hardware: HardwareAddress
 
-  package init(tier: GuardTier, hardware: HardwareAddress) {
+  package init(tier: GuardFencingTier, hardware: HardwareAddress) {
     self.tier = tier
     self.hardware = hardware
   }
 }
 
-/// What in the kernel ends a lease when both processes are frozen.
-package enum GuardTier: Hashable, Sendable {
-  /// The gate shuts to the millisecond; the address goes within the second after its lifetime.
-  case gate
-  /// The address goes within the second after its lifetime; why there is no gate.
+/// The kernel mechanism that ends a lease if both kvnode and vipguard are frozen.
+package enum GuardFencingTier: Hashable, Sendable {
+  /// The nftables fence closes to the millisecond, and the address is removed within a second after
+  /// its lifetime.
+  case fence
+  /// Only the address lifetime applies, up to a second late. Carries the reason that there is no
+  /// fence.
   case lifetimeOnly(String)
 }
 
 /// Why a claim was refused.
-package enum GuardRefusal: Hashable, Sendable {
-  /// A claim of that term was made before: another leader is, or was, newer.
+package enum GuardRejection: Hashable, Sendable {
+  /// The address was already claimed in term `known`, by a more recent leader.
   case staleTerm(known: Term)
-  /// The deadline had passed before anything could be opened.
+  /// The deadline passed before the fence could be opened.
   case late
-  /// A stranger answers for the address: nobody's lease explains it.
+  /// Another host uses the address, and no earlier lease accounts for it.
   case conflict(HardwareAddress)
-  /// Something of this host is missing, in words.
+  /// This host lacks a prerequisite, described by the message.
   case unavailable(String)
 }
 
-/// Why something that was held is held no more.
-package enum GuardLoss: Hashable, Sendable {
+/// Why vipguard lost the addresses that it held.
+package enum AddressLossReason: Hashable, Sendable {
   /// The link went down, or the interface is gone.
   case carrier
-  /// Somebody removes the address again and again, or has removed the gate.
+  /// Another program keeps removing the address, or has removed the fence.
   case deleted
   /// The lease ended without a renewal.
   case expired
 }
 
-extension GuardRefusal: CustomStringConvertible {
+extension GuardRejection: CustomStringConvertible {
   package var description: String {
     switch self {
     case .staleTerm(let known): "the address was already claimed in term \(known.number)"
@@ -80,7 +81,7 @@ extension GuardRefusal: CustomStringConvertible {
   }
 }
 
-extension GuardLoss: CustomStringConvertible {
+extension AddressLossReason: CustomStringConvertible {
   package var description: String {
     switch self {
     case .carrier: "the link is down"

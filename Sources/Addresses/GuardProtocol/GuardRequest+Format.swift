@@ -6,10 +6,10 @@ internal import RaftTypes
 // A packet is: version, kind, body; integers little-endian. Nothing follows the body.
 extension GuardRequest {
   private enum Kind: UInt8 {
-    case hello = 1, probe, claim, renew, release, announce, tickle, lastWill, serve, detect, forward
+    case hello = 1, probe, claim, renew, release, announce, tickle, releaseNotice, serve, detect,
+      forward
   }
 
-  /// The packet.
   package var bytes: [UInt8] {
     var writer = ByteWriter(capacity: 64)
     writer.write(Limits.version)
@@ -22,8 +22,9 @@ extension GuardRequest {
       writer.write(term.number)
       writer.write(until.nanoseconds)
     case .release(let term), .announce(let term): writer.write(term.number)
-    case .lastWill(let bytes):
-      precondition(bytes.count <= Limits.willBytes, "GuardRequest: a will of \(bytes.count) bytes")
+    case .releaseNotice(let bytes):
+      precondition(
+        bytes.count <= Limits.releaseNoticeBytes, "GuardRequest: a will of \(bytes.count) bytes")
       writer.write(sized: bytes[...])
     case .tickle(let flows):
       precondition(flows.count <= Limits.flows, "GuardRequest: tickles \(flows.count) at once")
@@ -45,12 +46,12 @@ extension GuardRequest {
     case .release: .release
     case .announce: .announce
     case .tickle: .tickle
-    case .lastWill: .lastWill
+    case .releaseNotice: .releaseNotice
     }
   }
 
-  /// Reads one packet; throws when it is anything but what `bytes` writes.
-  package init(packet: Bytes) throws(DecodingFault) {
+  /// Decodes one packet. Throws if it is malformed.
+  package init(packet: Bytes) throws(BinaryDecodingError) {
     var reader = ByteReader(packet)
     try reader.expectVersion()
     let byte = try reader.readUInt8()
@@ -62,14 +63,16 @@ extension GuardRequest {
     case .serve: self = .serve(try GuardHello(from: &reader))
     case .probe: self = .probe
     case .detect: self = .detect
-    case .forward: self = .forward(try reader.readBool() ? try Forwarding(from: &reader) : nil)
+    case .forward:
+      self = .forward(try reader.readBool() ? try PortForwardingRule(from: &reader) : nil)
     case .claim:
       self = .claim(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .renew:
       self = .renew(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
     case .release: self = .release(try reader.readTerm())
     case .announce: self = .announce(try reader.readTerm())
-    case .lastWill: self = .lastWill(Array(try reader.readSized(limit: Limits.willBytes)))
+    case .releaseNotice:
+      self = .releaseNotice(Array(try reader.readSized(limit: Limits.releaseNoticeBytes)))
     case .tickle:
       let count = try reader.readCount(limit: Limits.flows)
       var flows: [Flow] = []
@@ -87,14 +90,14 @@ extension GuardHello {
     writer.write(node.number)
     writer.write(lifetimeSeconds)
     writer.write(port)
-    writer.write(UInt8(places.count))
-    for place in places {
-      place.address.write(to: &writer)
-      writer.write(text: place.interface)
+    writer.write(UInt8(addresses.count))
+    for entry in addresses {
+      entry.address.write(to: &writer)
+      writer.write(text: entry.interface)
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let number = try reader.readUInt64()
     let cluster = ClusterID(number, epoch: try reader.readUInt64())
     let node = NodeID(try reader.readUInt64())
@@ -109,20 +112,20 @@ extension GuardHello {
     guard count <= Limits.addresses else {
       throw .tooLong(length: count, limit: Limits.addresses)
     }
-    var places: [Place] = []
+    var addresses: [InterfaceAddress] = []
     for _ in 0..<count {
       let address = try IPAddress(from: &reader)
-      guard !places.contains(where: { $0.address == address }) else {
+      guard !addresses.contains(where: { $0.address == address }) else {
         throw .inconsistent("duplicate address \(address)")
       }
-      places.append(Place(address: address, interface: try reader.readInterface()))
+      addresses.append(InterfaceAddress(address: address, interface: try reader.readInterface()))
     }
     self.init(
-      cluster: cluster, node: node, places: places, lifetimeSeconds: lifetime, port: port)
+      cluster: cluster, node: node, addresses: addresses, lifetimeSeconds: lifetime, port: port)
   }
 }
 
-extension Forwarding {
+extension PortForwardingRule {
   func write(to writer: inout ByteWriter) {
     writer.write(port)
     writer.write(isUDP)
@@ -135,7 +138,7 @@ extension Forwarding {
     writer.write(sized: buckets)
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let (port, isUDP) = (try reader.readUInt16(), try reader.readBool())
     let seed = try reader.readUInt32()
     var targets: [Target] = []

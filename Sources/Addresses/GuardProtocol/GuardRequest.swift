@@ -2,47 +2,45 @@ package import Determinism
 package import NetworkTypes
 package import RaftTypes
 
-/// What a kvnode tells its guard; one packet each. Instants are of CLOCK_BOOTTIME, which both
-/// processes of a host share.
+/// A message from kvnode to vipguard, one per packet. Instants use CLOCK_BOOTTIME, which both
+/// processes share.
 ///
-/// The end of the connection means `release`, whatever was said before: a process that is gone
-/// holds nothing.
+/// Closing the connection implies `release`, so a dead process holds no address.
 package enum GuardRequest: Hashable, Sendable {
-  /// The first message, once; answered by `ready` or `unusable`.
+  /// The handshake for the VIP, sent once. The reply is `ready` or `unusable`.
   case hello(GuardHello)
-  /// The same for a service address, on a connection of its own. The guard takes only addresses of
-  /// the networks that it was started with.
+  /// The handshake for a service address, on its own connection. The guard accepts only addresses
+  /// in its configured networks.
   case serve(GuardHello)
-  /// Ask the segment who has the addresses, so that a claim that follows need not wait for it.
+  /// Probe for address conflicts now, so that the next claim need not wait for a probe.
   case probe
-  /// Take the addresses until then; answered by `claimed` or `refused`.
+  /// Claim the addresses until the deadline. The reply is `claimed` or `refused`.
   case claim(Term, until: Instant)
-  /// A quorum acknowledged: the addresses of that term are now held until then. No answer.
+  /// Extend that term's lease after a quorum acknowledgement. There is no reply.
   case renew(Term, until: Instant)
-  /// Let go at once; answered by `released`, also when nothing was held.
+  /// Release immediately. The reply is `released`, even if nothing was held.
   case release(Term)
-  /// Announce the addresses of that term again. No answer but `announced`.
+  /// Announce the addresses of that term again. The only reply is `announced`.
   case announce(Term)
-  /// With the packet come the sockets of connections to peers: when this node's process is gone and
-  /// held something, write these bytes to each, behind everything else, and close them. Takes the
-  /// place of what was given before. No answer.
-  case lastWill([UInt8])
-  /// Make these connections, which the holder before had, notice that they are over. No answer.
+  /// Bytes to append to each peer socket passed with this packet if kvnode dies while holding an
+  /// address. The guard then closes the sockets. Replaces the previous notice. There is no reply.
+  case releaseNotice([UInt8])
+  /// Send tickle ACKs to reset the previous holder's connections. There is no reply.
   case tickle([Flow])
-  /// Probe for other users of the addresses as RFC 5227 says; answered by `detected`, unless a
-  /// claim comes first.
+  /// Run RFC 5227 conflict detection. The reply is `detected`, unless a claim arrives first.
   case detect
-  /// Forward a port of the first address from now on; nil: no longer. The fence still decides
-  /// whether packets arrive. No answer but `unusable`.
-  case forward(Forwarding?)
+  /// Forward a port of the first address, or stop forwarding if nil. The fence still applies. The
+  /// only reply is `unusable`.
+  case forward(PortForwardingRule?)
 }
 
 extension GuardRequest {
-  /// What a first message says of the node and its addresses; nil for every other one.
+  /// The handshake payload, or nil for other requests.
   package var hello: GuardHello? {
     switch self {
     case .hello(let hello), .serve(let hello): hello
-    case .probe, .claim, .renew, .release, .announce, .lastWill, .tickle, .detect, .forward: nil
+    case .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle, .detect, .forward:
+      nil
     }
   }
 }

@@ -2,7 +2,7 @@ internal import BinaryCodec
 internal import NetworkTypes
 internal import RaftTypes
 
-// The bytes of the nouns that both directions use.
+// Encodings shared by requests and replies.
 
 extension IPAddress {
   /// The family's length, then that many bytes.
@@ -11,7 +11,7 @@ extension IPAddress {
     writer.write(raw: bytes)
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let count = try reader.readUInt8()
     guard count == 4 || count == 16,
       let address = IPAddress(bytes: Array(try reader.readRaw(Int(count))))
@@ -28,7 +28,7 @@ extension Flow {
     writer.write(remotePort)
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let local = try IPAddress(from: &reader)
     let localPort = try reader.readUInt16()
     let remote = try IPAddress(from: &reader)
@@ -41,23 +41,23 @@ extension Flow {
 }
 
 extension ByteWriter {
-  /// A sentence for people, cut where the reader's limit is.
-  mutating func write(sentence: String) {
-    var bytes = Array(sentence.utf8.prefix(Limits.textBytes))
+  /// Writes human-readable text, truncated to the reader's limit.
+  mutating func write(message: String) {
+    var bytes = Array(message.utf8.prefix(Limits.textBytes))
     while !bytes.isEmpty, String(validating: bytes, as: UTF8.self) == nil { bytes.removeLast() }
     write(sized: bytes)
   }
 }
 
 extension ByteReader {
-  mutating func expectVersion() throws(DecodingFault) {
+  mutating func expectVersion() throws(BinaryDecodingError) {
     let version = try readUInt8()
     guard version == Limits.version else { throw .unknown("version", value: UInt64(version)) }
   }
 
-  mutating func readTerm() throws(DecodingFault) -> Term { Term(try readUInt64()) }
+  mutating func readTerm() throws(BinaryDecodingError) -> Term { Term(try readUInt64()) }
 
-  mutating func readHardwareAddress() throws(DecodingFault) -> HardwareAddress {
+  mutating func readHardwareAddress() throws(BinaryDecodingError) -> HardwareAddress {
     let bytes = Array(try readRaw(6))
     guard let address = HardwareAddress(bytes: bytes) else {
       throw .inconsistent("hardware address \(bytes)")
@@ -65,9 +65,9 @@ extension ByteReader {
     return address
   }
 
-  mutating func readInterface() throws(DecodingFault) -> String {
+  mutating func readInterface() throws(BinaryDecodingError) -> String {
     let name = try readText(limit: Limits.interfaceBytes)
-    guard GuardHello.Place.isInterfaceName(name) else {
+    guard GuardHello.InterfaceAddress.isInterfaceName(name) else {
       throw .inconsistent("interface name \"\(name)\"")
     }
     return name

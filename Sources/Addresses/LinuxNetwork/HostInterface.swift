@@ -3,10 +3,10 @@ package import NetworkTypes
 
 /// The interfaces of this host (getifaddrs(3)).
 package enum HostInterface {
-  /// The one whose own network an address belongs to; nil when there is none.
+  /// The interface whose subnet contains the address, if any.
   package static func reaching(_ address: IPAddress) -> String? { subnet(of: address)?.interface }
 
-  /// The same with that network.
+  /// The local subnet that contains the address, and its interface.
   package static func subnet(of address: IPAddress) -> (interface: String, network: IPNetwork)? {
     var first: UnsafeMutablePointer<ifaddrs>?
     guard getifaddrs(&first) == 0 else { return nil }
@@ -18,7 +18,7 @@ package enum HostInterface {
         let mask = entry.ifa_netmask.flatMap(bytes), !own.isLoopback, own.family == address.family
       else { continue }
       let length = mask.reduce(0) { $0 + $1.nonzeroBitCount }
-      // An address alone reaches nobody: it may be another service's.
+      // Skip /32 and /128 entries, which may be other service addresses.
       guard length < mask.count * 8, let network = IPNetwork(own, length: length),
         network.contains(address)
       else { continue }
@@ -37,8 +37,7 @@ package enum HostInterface {
     }
   }
 
-  /// The address stands behind family and port, and in IPv6 behind the flow label too (ip(7),
-  /// ipv6(7)).
+  /// The address follows the family and port, and in IPv6 also the flow label (ip(7), ipv6(7)).
   private static func bytes(of address: UnsafeMutablePointer<sockaddr>) -> [UInt8]? {
     let raw = UnsafeRawPointer(address)
     switch Int32(address.pointee.sa_family) {

@@ -1,6 +1,5 @@
 import Determinism
 
-/// Every bound of this module, with its reason.
 enum Limits {
   /// Bytes read of a file of /proc or /run: /proc/self/status, the longest, has about 1.5 KiB.
   static let hostFile = 8 << 10
@@ -9,37 +8,36 @@ enum Limits {
   /// A list that changes while it is read is read again; three changes in a row, each within some
   /// microseconds, mean that something is wrong.
   static let dumpAttempts = 3
-  /// Seconds that an address is given at most until it is renewed.
-  static let longestLifetime: UInt32 = 60
-  /// Looks for the route of an address that was just added, and microseconds between them: the
-  /// kernel's work queue needs some milliseconds, and 100 ms are less than a client waits.
-  static let arrivalLooks = 200
-  static let arrivalPause: UInt32 = 500
-  /// Bytes of a frame that are looked at. ARP has 42; a neighbour message 78 and options, of which
-  /// the target's link-layer address comes first in practice: 512 hold 54 more.
+  /// The maximum address lifetime, in seconds.
+  static let maxLifetime: UInt32 = 60
+  /// Polls for the route of a newly added address. The kernel's work queue needs some milliseconds,
+  /// and the total of 100 ms is below client timeouts.
+  static let routePollAttempts = 200
+  static let routePollMicroseconds: UInt32 = 500
+  /// Bytes captured per frame. ARP needs 42. An NDP message needs 78 plus options, of which 54 fit;
+  /// the target's link-layer address comes first in practice.
   static let frame = 512
-  /// Frames taken from a segment in one call: a flood must not keep the guard from its leases. A
-  /// frame costs some microseconds, so that 64 stay below a millisecond.
-  static let mostFramesAtOnce = 64
-  /// Datagrams of news taken in one call. The kernel keeps at most 208 KiB, which are some hundred;
-  /// so all of them are read at once, even if as many come meanwhile.
-  static let mostNewsAtOnce = 1024
+  /// Keeps a frame flood from delaying lease handling: 64 frames take less than a millisecond.
+  static let maxFramesPerRead = 64
+  /// The kernel buffers at most 208 KiB, a few hundred netlink datagrams, so one read drains them
+  /// even if as many arrive meanwhile.
+  static let maxEventsPerRead = 1024
   /// Connections listed in one call. The holder shares them with its followers; 65,536 flows of
   /// IPv4 are 768 KiB.
-  static let mostFlows = 65_536
-  /// NFT_NETDEVHOOK_MAX of the kernel: interfaces on which one chain can stand.
-  static let mostInterfaces = 256
+  static let maxFlows = 65_536
+  /// The kernel's NFT_NETDEVHOOK_MAX: interfaces per chain.
+  static let maxInterfaces = 256
   /// A jiffy is at most 10 ms (HZ 100) and leases are below a minute; a caller that asks for more
   /// has mistaken its clock.
-  static let longestOpening = TimeSpan.seconds(60)
-  /// All but one of a thousand calls: the 99.9th percentile.
-  static let callsRemembered = 1000
-  /// A call takes a tenth of a millisecond. One stall of the host must not eat up the short leases
-  /// of an 80 ms election for the next thousand calls; that a call was late is noticed anyway.
-  static let mostCallAllowance = TimeSpan.milliseconds(20)
-  /// Calls made before the first opening, to know their cost: about two milliseconds together.
-  static let rehearsals = 16
-  /// A renewal that was late is repeated with a new look at the clock; thrice in a row means that
-  /// this host can promise nothing.
+  static let maxOpenDuration = TimeSpan.seconds(60)
+  /// Enough samples for a 99.9th percentile.
+  static let latencySamples = 1000
+  /// A call takes about 0.1 ms. The cap keeps one host stall from consuming the short leases of an
+  /// 80 ms election timeout for the next 1,000 calls. Late calls are detected separately.
+  static let maxCallAllowance = TimeSpan.milliseconds(20)
+  /// Calls made to measure latency before the fence first opens; about 2 ms in total.
+  static let calibrationCalls = 16
+  /// A late renewal is retried with a fresh clock reading. After three, the host is too slow to
+  /// guarantee the deadline.
   static let openAttempts = 3
 }

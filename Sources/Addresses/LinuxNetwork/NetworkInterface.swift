@@ -3,18 +3,18 @@ package import NetworkTypes
 
 /// A network interface as it was when it was looked up.
 package struct NetworkInterface: Hashable, Sendable {
-  /// What the kernel calls it; stays the same when the interface is renamed.
+  /// The kernel's interface index, which survives a rename.
   package let index: Int32
   package let name: String
-  /// Six bytes: other links carry no ARP and no ND.
+  /// The Ethernet MAC address. Other link types are unsupported, since they carry no ARP or NDP.
   package let hardwareAddress: HardwareAddress
   /// Switched on by the administrator (IFF_UP).
   package let isUp: Bool
-  /// The cable, or the other end of the pair, is there (IFF_LOWER_UP).
+  /// Whether the cable or veth peer is connected (IFF_LOWER_UP).
   package let hasCarrier: Bool
 
   /// Looks the interface up. Throws `noSuchInterface` or `notEthernet`.
-  package static func named(_ name: String) throws(NetworkFault) -> NetworkInterface {
+  package static func named(_ name: String) throws(NetworkError) -> NetworkInterface {
     let index = if_nametoindex(name)
     guard index != 0 else { throw .noSuchInterface(name) }
     guard
@@ -28,14 +28,14 @@ package struct NetworkInterface: Hashable, Sendable {
       hasCarrier: link.hasCarrier)
   }
 
-  /// The loopback interface, where the gate can be tried without guarding anything.
-  static func loopback() throws(NetworkFault) -> NetworkInterface {
+  /// The loopback interface, on which the fence can be tested harmlessly.
+  static func loopback() throws(NetworkError) -> NetworkInterface {
     let index = if_nametoindex("lo")
-    guard index != 0, let nobody = HardwareAddress(bytes: [0, 0, 0, 0, 0, 0] as [UInt8]) else {
+    guard index != 0, let zeroMAC = HardwareAddress(bytes: [0, 0, 0, 0, 0, 0] as [UInt8]) else {
       throw .noSuchInterface("lo")
     }
     return NetworkInterface(
-      index: Int32(index), name: "lo", hardwareAddress: nobody, isUp: true, hasCarrier: true)
+      index: Int32(index), name: "lo", hardwareAddress: zeroMAC, isUp: true, hasCarrier: true)
   }
 
   /// The name of the interface with this index, nil when it is gone.

@@ -2,48 +2,44 @@ package import Determinism
 package import NetworkTypes
 package import RaftTypes
 
-/// What this node does about the address.
+/// An operation on the virtual IP (VIP) that this node's host must perform.
 package enum AddressAction: Hashable, Sendable {
-  /// A claim will follow, unless somebody answers: ask the segment who has it, so that the claim
-  /// need not wait for that. No answer.
+  /// Probe the network for address conflicts now, so that the next claim need not wait for a probe.
   case probe
-  /// Take it for this term, until that instant of the boot clock; answered by `claimed` or
-  /// `refused`.
+  /// Claim the VIP for this term until a boot-clock deadline. The result is `claimed` or `refused`.
   case claim(Term, until: Instant)
-  /// A quorum has answered again: the hold now ends then. No answer.
+  /// Extend the lease to this deadline after a quorum acknowledgement. There is no response.
   case renew(Term, until: Instant)
-  /// Let go of it now: reset its connections, and answer for it no more.
+  /// Release the VIP immediately and reset its connections.
   case release
-  /// Tell the segment again who has it.
+  /// Repeat the gratuitous ARP or neighbor advertisement.
   case announce(Term)
-  /// Tell these clients of an earlier holder that it is gone. At most as many at once as a message
-  /// to a guard names; no answer.
+  /// Send tickle ACKs so that clients of the previous holder reconnect. The flows must fit in one
+  /// vipguard message. There is no response.
   case tickle([Flow])
 }
 
 /// Why a claim was not granted.
-package enum AddressRefusal: Hashable, Sendable {
-  /// Another process of the host, or a holder whose lease is not over, still has it; that passes
-  /// soon.
+package enum AddressRejection: Hashable, Sendable {
+  /// Another local process, or a holder with an unexpired lease, still has the address. Transient.
   case busy
-  /// A host that is no member answers for it. Two hosts must not fight for one address.
+  /// A host outside the cluster uses the address.
   case conflict(HardwareAddress)
-  /// There is no guard, no interface, no permission; the text says what to do.
+  /// vipguard, the interface or a permission is missing. The message includes the remedy.
   case unavailable(String)
 }
 
-extension AddressRefusal {
-  /// What is wrong, for a person.
-  package var sentence: String {
+extension AddressRejection {
+  package var message: String {
     switch self {
     case .busy:
       """
       the address is in use on this host, or its previous holder has not released it; find the \
       process with ss -ltnp
       """
-    case .conflict(let stranger):
+    case .conflict(let otherHost):
       """
-      address conflict with \(stranger), which is not a cluster member; remove the address from \
+      address conflict with \(otherHost), which is not a cluster member; remove the address from \
       that host
       """
     case .unavailable(let reason): reason
@@ -51,15 +47,15 @@ extension AddressRefusal {
   }
 }
 
-/// Why the address was lost without this node's doing.
+/// Why this node lost the VIP without releasing it.
 package enum AddressLoss: Hashable, Sendable {
-  /// The link is down: nobody could reach this node at it.
+  /// The link is down.
   case carrier
-  /// Somebody removed it from the interface.
+  /// Another program removed the address from the interface.
   case deleted
-  /// Somebody who is no member answers for it.
+  /// A host outside the cluster uses the address.
   case conflict(HardwareAddress)
-  /// The process that guards it is gone, and took it along.
+  /// vipguard exited, which removes the address.
   case guardGone
   /// The lease ended before it was renewed.
   case expired

@@ -1,19 +1,19 @@
 package import BinaryCodec
 
-/// Bytes as one line of text: what keys look like on the command line, and keys and values in
+/// Escapes bytes as one line of text, for keys on the command line and for keys and values in
 /// tables and TSV.
 ///
-/// `\\`, `\t`, `\n`, `\r` and `\xHH`; everything else stands for itself as UTF-8. What is printed
-/// reads back as the same bytes.
+/// The escapes are `\\`, `\xHH`, and a backslash followed by `t`, `n` or `r`. Everything else is
+/// literal UTF-8. Escaped output parses back to the same bytes.
 package enum EscapedText {
   /// A backslash that starts no valid escape.
-  package struct Fault: Error, Equatable {
+  package struct InvalidEscapeError: Error, Equatable {
     /// Offset of the backslash, in bytes.
     package let at: Int
   }
 
-  /// The bytes that `text` stands for.
-  package static func parse(_ text: Bytes) throws(Fault) -> Bytes {
+  /// Returns `text` with its escapes decoded.
+  package static func parse(_ text: Bytes) throws(InvalidEscapeError) -> Bytes {
     let backslash = UInt8(ascii: "\\")
     guard text.contains(backslash) else { return text }
     var bytes: [UInt8] = []
@@ -25,7 +25,7 @@ package enum EscapedText {
         at += 1
         continue
       }
-      guard at + 1 < text.endIndex else { throw Fault(at: at - text.startIndex) }
+      guard at + 1 < text.endIndex else { throw InvalidEscapeError(at: at - text.startIndex) }
       var length = 2
       switch text[at + 1] {
       case backslash: bytes.append(backslash)
@@ -34,17 +34,17 @@ package enum EscapedText {
       case UInt8(ascii: "r"): bytes.append(0x0d)
       case UInt8(ascii: "x"):
         guard at + 3 < text.endIndex, let high = digit(text[at + 2]), let low = digit(text[at + 3])
-        else { throw Fault(at: at - text.startIndex) }
+        else { throw InvalidEscapeError(at: at - text.startIndex) }
         bytes.append(high << 4 | low)
         length = 4
-      default: throw Fault(at: at - text.startIndex)
+      default: throw InvalidEscapeError(at: at - text.startIndex)
       }
       at += length
     }
     return bytes[...]
   }
 
-  /// Control characters, the backslash and bytes that are not UTF-8 as escapes.
+  /// Appends `bytes` to `text`, escaping control characters, backslashes and invalid UTF-8.
   package static func write(_ bytes: Bytes, into text: inout [UInt8]) {
     if let valid = String(validating: bytes, as: UTF8.self) {
       for scalar in valid.unicodeScalars {
@@ -56,7 +56,7 @@ package enum EscapedText {
     }
   }
 
-  /// `bytes`, escaped.
+  /// Returns `bytes` as an escaped string.
   package static func string(_ bytes: Bytes) -> String {
     var text: [UInt8] = []
     write(bytes, into: &text)
@@ -78,11 +78,11 @@ package enum EscapedText {
     }
   }
 
-  private static func digit(_ letter: UInt8) -> UInt8? {
-    switch letter {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"): letter - UInt8(ascii: "0")
-    case UInt8(ascii: "a")...UInt8(ascii: "f"): letter - UInt8(ascii: "a") + 10
-    case UInt8(ascii: "A")...UInt8(ascii: "F"): letter - UInt8(ascii: "A") + 10
+  private static func digit(_ character: UInt8) -> UInt8? {
+    switch character {
+    case UInt8(ascii: "0")...UInt8(ascii: "9"): character - UInt8(ascii: "0")
+    case UInt8(ascii: "a")...UInt8(ascii: "f"): character - UInt8(ascii: "a") + 10
+    case UInt8(ascii: "A")...UInt8(ascii: "F"): character - UInt8(ascii: "A") + 10
     default: nil
     }
   }

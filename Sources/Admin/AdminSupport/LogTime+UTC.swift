@@ -2,7 +2,7 @@ internal import Glibc
 package import RaftTypes
 
 extension LogTime {
-  /// As people and ISO 8601 write it: 2026-11-21 07:30:05 UTC.
+  /// The time formatted like `2026-11-21 07:30:05 UTC`.
   package var utc: String {
     var seconds = time_t(clamping: milliseconds / 1000)
     var date = tm()

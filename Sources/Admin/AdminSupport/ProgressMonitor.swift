@@ -5,7 +5,7 @@ package protocol ProgressMonitor: Sendable {
   func update(share: Double?, _ text: @autoclosure () -> String)
   /// The phase that `update` reported is over.
   func clear()
-  /// Reports something that does not end the operation.
+  /// Reports a non-fatal problem.
   func warn(_ message: String)
   /// Polled by the operation, which then cleans up and ends.
   var isInterrupted: Bool { get }
@@ -19,7 +19,6 @@ package struct SilentMonitor: ProgressMonitor {
 
   package var isInterrupted: Bool { false }
 
-  /// These do nothing.
   package func update(share: Double?, _ text: @autoclosure () -> String) {}
   package func clear() {}
   package func warn(_ message: String) {}

@@ -23,7 +23,7 @@ package struct LatencyHistogram: Equatable {
   }
 
   mutating func merge(_ other: LatencyHistogram) {
-    for place in buckets.indices { buckets[place] += other.buckets[place] }
+    for index in buckets.indices { buckets[index] += other.buckets[index] }
     count += other.count
     largest = max(largest, other.largest)
     sum += other.sum
@@ -31,13 +31,12 @@ package struct LatencyHistogram: Equatable {
 
   package var mean: Double { count == 0 ? 0 : sum / Double(count) }
 
-  /// The latency that `share` (0 to 1) of the recorded ones do not exceed; 0 when nothing was
-  /// recorded.
-  package func percentile(_ share: Double) -> UInt64 {
-    let rank = max(1, UInt64((share * Double(count)).rounded(.up)))
+  /// Returns the latency at quantile `fraction` (0 to 1), or 0 if nothing was recorded.
+  package func percentile(_ fraction: Double) -> UInt64 {
+    let rank = max(1, UInt64((fraction * Double(count)).rounded(.up)))
     var seen: UInt64 = 0
-    for (bucket, here) in buckets.enumerated() where here > 0 {
-      seen += here
+    for (bucket, bucketCount) in buckets.enumerated() where bucketCount > 0 {
+      seen += bucketCount
       if seen >= rank { return min(Self.largestValue(in: bucket), largest) }
     }
     return largest

@@ -1,6 +1,6 @@
 enum Limits {
-  /// Pauses of processors that are remembered: a hundred a second for a quarter of an hour, 1.6 MB.
+  /// The maximum number of system pauses recorded: 100 per second for 15 minutes, or 1.6 MB.
   static let machinePauses = 100_000
-  /// Requests that one event loop sends in one go: a millisecond of work.
-  static let requestsOfTurn = 64
+  /// The maximum number of requests sent per event-loop iteration: about a millisecond of work.
+  static let requestsPerIteration = 64
 }

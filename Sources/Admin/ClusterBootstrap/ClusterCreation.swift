@@ -19,15 +19,15 @@ package import WriteAheadLog
 /// so any data in the directory is rejected, and nothing overrides that.
 package struct ClusterCreation {
   /// Where a node's data is staged.
-  package typealias Staging = Subdirectory<PosixFileSystem>
+  package typealias StagingDirectory = Subdirectory<PosixFileSystem>
 
-  /// Begins the name of a node's directory that `kvctl setup --reset` has moved aside.
+  /// The name prefix of a node directory that `kvctl setup --reset` has moved aside.
   package static let asidePrefix = "old-"
 
   package let directory: String
-  package let nodes: [NodeFile]
+  package let nodes: [BasicNodeConfiguration]
   /// The CA; nil for plaintext connections.
-  private let authority: Authority?
+  private let ca: CertificateAuthority?
   private let authentication: Authentication
 
   /// Whether authentication is enabled by the first entries of the log, and with which password.
@@ -40,19 +40,18 @@ package struct ClusterCreation {
   }
 
   package init(
-    directory: String, nodes: [NodeFile], authority: Authority? = nil,
+    directory: String, nodes: [BasicNodeConfiguration], ca: CertificateAuthority? = nil,
     authentication: Authentication = .disabled
   ) {
     self.directory = directory
     self.nodes = nodes
-    self.authority = authority
+    self.ca = ca
     self.authentication = authentication
   }
 
-  /// What the directory contains.
-  package enum Contents: Equatable {
+  package enum DirectoryContents: Equatable {
     case free
-    /// These nodes have data, those have none.
+    /// The node directories in `full` contain data; those in `empty` do not.
     case occupied(full: [String], empty: [String])
     /// Files that kvctl did not make.
     case foreign([String])
@@ -68,15 +67,15 @@ package struct ClusterCreation {
       case .password(let given): given
       }
     let command = try password.map(RootPassword.enablingCommand)
-    try run(epoch: cluster.epoch) { (file, place) throws(CommandFailure) in
+    try run(epoch: cluster.epoch) { (file, staging) throws(CommandFailure) in
       guard let member = members.first(where: { $0.id.number == file.id }) else {
         preconditionFailure("ClusterCreation: node \(file.id) is no member")
       }
       let identity = DiskIdentity(
         cluster: cluster, node: member.id, incarnation: member.incarnation)
-      do throws(LogFault) {
+      do throws(LogError) {
         try WriteAheadLog.format(
-          place, identity, genesis: genesis, level: .newest, command: command)
+          staging, identity, genesis: genesis, level: .newest, command: command)
       } catch {
         throw CommandFailure("cannot format \(directory)/n\(file.id): \(error)")
       }
@@ -85,16 +84,17 @@ package struct ClusterCreation {
     try RootPassword(in: directory).write(password)
   }
 
-  /// The same, for directories that `format` fills.
+  /// Creates the cluster, calling `format` to fill each node's staging directory.
   package func run(
-    epoch: UInt64, _ format: (NodeFile, Staging) throws(CommandFailure) -> Void
+    epoch: UInt64,
+    _ format: (BasicNodeConfiguration, StagingDirectory) throws(CommandFailure) -> Void
   ) throws(CommandFailure) {
     try checkIsFree()
     var locks: [DirectoryLock] = []
     defer { withExtendedLifetime(locks) {} }
     do {
       for path in nodes.map(path) { locks.append(try Self.lock(path)) }
-      // Somebody may have created a cluster here meanwhile.
+      // Check again under the locks, because another process may have created a cluster meanwhile.
       try checkIsFree()
       for path in nodes.map(path) { try Self.clear(path) }
       for node in nodes { try prepare(node, epoch, format) }
@@ -107,11 +107,11 @@ package struct ClusterCreation {
     for path in nodes.map(path) { try Self.finish(path) }
   }
 
-  private func path(_ node: NodeFile) -> String { "\(directory)/n\(node.id)" }
+  private func path(_ node: BasicNodeConfiguration) -> String { "\(directory)/n\(node.id)" }
 
   /// Throws if the directory contains data or unknown files.
   package func checkIsFree() throws(CommandFailure) {
-    switch try Self.survey(directory) {
+    switch try Self.inspect(directory) {
     case .free: break
     case .occupied(let full, let empty): throw rejection(full: full, empty: empty)
     case .foreign(let names):
@@ -124,20 +124,20 @@ package struct ClusterCreation {
     }
   }
 
-  /// What `directory` contains now.
-  package static func survey(_ directory: String) throws(CommandFailure) -> Contents {
+  /// Classifies the current contents of `directory`.
+  package static func inspect(_ directory: String) throws(CommandFailure) -> DirectoryContents {
     let paths = try LocalCluster.nodeDirectories(directory)
     var full: [String] = []
     var empty: [String] = []
     for path in paths {
-      let isEmpty = try LocalCluster.names(in: path).allSatisfy(NodeDirectory.isNothing)
+      let isEmpty = try LocalCluster.names(in: path).allSatisfy(NodeDirectory.isNonData)
       let name = FilePath(path).lastComponent?.string ?? path
       if isEmpty { empty.append(name) } else { full.append(name) }
     }
     guard full.isEmpty else { return .occupied(full: full, empty: empty) }
     let known = paths.compactMap { FilePath($0).lastComponent?.string }
     let foreign = try LocalCluster.names(in: directory).filter {
-      !known.contains($0) && $0 != NodeDirectory.fileSystemsOwn && !$0.hasPrefix(asidePrefix)
+      !known.contains($0) && $0 != NodeDirectory.lostAndFound && !$0.hasPrefix(asidePrefix)
     }
     return foreign.isEmpty ? .free : .foreign(foreign.sorted())
   }
@@ -172,27 +172,28 @@ package struct ClusterCreation {
   /// Removes what an earlier creation prepared in a directory that holds nothing else.
   private static func clear(_ path: String, withLock: Bool = false) throws(CommandFailure) {
     try DirectoryRemoval.empty(path) { name in
-      NodeDirectory.isPreparation(name)
-        || withLock && ["lock", CertificateFolder.name].contains(name)
+      NodeDirectory.isStaging(name)
+        || withLock && ["lock", CertificateDirectory.name].contains(name)
     }
     if withLock { try DirectoryRemoval.removeDirectory(path) }
   }
 
   private func prepare(
-    _ node: NodeFile, _ epoch: UInt64, _ format: (NodeFile, Staging) throws(CommandFailure) -> Void
+    _ node: BasicNodeConfiguration, _ epoch: UInt64,
+    _ format: (BasicNodeConfiguration, StagingDirectory) throws(CommandFailure) -> Void
   ) throws(CommandFailure) {
     let change = EpochChange(PosixFileSystem(root: path(node)), epoch: epoch)
-    let place: Staging
-    do throws(LogFault) {
-      place = try change.prepare()
+    let staging: StagingDirectory
+    do throws(LogError) {
+      staging = try change.prepare()
     } catch {
       throw CommandFailure("cannot create \(path(node)): \(error)")
     }
-    try authority.map { authority throws(CommandFailure) in
-      try CertificateFolder(in: path(node)).begin(with: authority, for: node, since: 0)
+    try ca.map { ca throws(CommandFailure) in
+      try CertificateDirectory(in: path(node)).provision(with: ca, for: node, since: 0)
     }
-    try format(node, place)
-    try Self.write(node.text, to: "\(path(node))/\(change.prepared)/\(NodeFile.name)")
+    try format(node, staging)
+    try Self.write(node.text, to: "\(path(node))/\(change.prepared)/\(BasicNodeConfiguration.name)")
   }
 
   private func makeGenesis() -> (ClusterID, [Member], Entry) {

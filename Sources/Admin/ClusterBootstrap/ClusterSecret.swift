@@ -15,39 +15,39 @@ package struct ClusterSecret: Hashable, Sendable {
   package var passwordFile: String { directory + "/" + RootPassword.name }
 
   /// Throws unless the files hold a CA that can sign now.
-  package func authority() throws(CommandFailure) -> Authority {
+  package func loadCA() throws(CommandFailure) -> CertificateAuthority {
     let certificate = try read(certificateFile, isSecret: false)
     let key = try read(keyFile, isSecret: true)
-    let authority: Authority
-    do { authority = try Authority(certificate: certificate, key: key) } catch {
+    let ca: CertificateAuthority
+    do { ca = try CertificateAuthority(certificate: certificate, key: key) } catch {
       throw CommandFailure("\(certificateFile) and tls.key: \(error)")
     }
-    do { try authority.checkCanIssue(at: Date()) } catch {
+    do { try ca.checkCanIssue(at: Date()) } catch {
       throw CommandFailure(
         "\(certificateFile) cannot be the cluster's CA: \(error); kvctl cluster secret creates one")
     }
-    return authority
+    return ca
   }
 
-  /// The first line of its file.
+  /// Returns the first line of the password file.
   package func rootPassword() throws(CommandFailure) -> String {
     let password = try read(passwordFile, isSecret: true).prefix { !$0.isNewline }
     guard !password.isEmpty else { throw CommandFailure("\(passwordFile) is empty") }
     return String(password)
   }
 
-  /// Writes what is missing, and checks the result.
+  /// Creates any missing files, and validates the result.
   /// - Returns: whether anything was missing.
   package func create() throws(CommandFailure) -> Bool {
     let lacksCA = access(certificateFile, F_OK) != 0
     let lacksPassword = access(passwordFile, F_OK) != 0
-    let new = try Authority.made()
-    do throws(CertificateFault) {
+    let new = try CertificateAuthority.generate()
+    do throws(CertificateManagementError) {
       try SecretFile.makeDirectory(directory)
       if lacksCA {
-        // The certificate comes last, because it says that the key is there.
+        // Write the certificate last, because its presence implies that the key exists.
         try SecretFile.write(new.keyText, to: keyFile, isSecret: true)
-        try SecretFile.write(TrustedAuthority(new).text, to: certificateFile, isSecret: false)
+        try SecretFile.write(CACertificate(new).text, to: certificateFile, isSecret: false)
       }
       if lacksPassword {
         try SecretFile.write(RootPassword.generate() + "\n", to: passwordFile, isSecret: true)
@@ -55,7 +55,7 @@ package struct ClusterSecret: Hashable, Sendable {
     } catch {
       throw CommandFailure("\(error)")
     }
-    _ = (try authority(), try rootPassword())
+    _ = (try loadCA(), try rootPassword())
     return lacksCA || lacksPassword
   }
 

@@ -2,18 +2,18 @@ package import AdminSupport
 internal import Glibc
 internal import SystemPackage
 
-/// Removes what kvctl and kvnode made, and nothing else.
+/// Removes only the files that kvctl and kvnode created.
 package enum DirectoryRemoval {
-  /// Removes the node directories in DIR, and DIR when nothing else is in it. Throws, having
-  /// removed nothing, when other files lie in a node's directory.
+  /// Removes the node directories in `directory`, and `directory` itself if it is then empty.
+  /// Throws without removing anything if a node directory contains unknown files.
   package static func remove(_ directory: String) throws(CommandFailure) {
     let paths = try LocalCluster.nodeDirectories(directory)
     for path in paths {
-      let strange = try LocalCluster.names(in: path).filter { !NodeDirectory.isOurs($0) }
-      guard strange.isEmpty else {
+      let unknownFiles = try LocalCluster.names(in: path).filter { !NodeDirectory.isKnownEntry($0) }
+      guard unknownFiles.isEmpty else {
         throw CommandFailure(
           "\(path) contains files that do not belong to a node "
-            + "(\(strange.sorted().joined(separator: ", "))): move them away; nothing was deleted"
+            + "(\(unknownFiles.sorted().joined(separator: ", "))): move them away; nothing was deleted"
         )
       }
     }
@@ -24,20 +24,21 @@ package enum DirectoryRemoval {
 
   /// Removes one node's directory, whatever is in it.
   package static func removeNode(_ path: String) throws(CommandFailure) {
-    try empty(path) { $0 != NodeDirectory.fileSystemsOwn }
+    try empty(path) { $0 != NodeDirectory.lostAndFound }
     try removeDirectory(path)
   }
 
-  /// Removes from a directory what `isMeant` says.
-  package static func empty(_ path: String, _ isMeant: (String) -> Bool) throws(CommandFailure) {
-    for name in try LocalCluster.names(in: path) where isMeant(name) {
+  /// Removes the directory entries for which `shouldRemove` returns true.
+  package static func empty(_ path: String, _ shouldRemove: (String) -> Bool) throws(CommandFailure)
+  {
+    for name in try LocalCluster.names(in: path) where shouldRemove(name) {
       try removeTree(path + "/" + name)
     }
   }
 
   private static func removeTree(_ path: String) throws(CommandFailure) {
     if unlink(path) == 0 || errno == ENOENT { return }
-    // A directory (unlink(2)).
+    // unlink(2) fails with EISDIR for a directory.
     let isDirectory = errno == EISDIR
     if isDirectory { try empty(path) { _ in true } }
     guard isDirectory, rmdir(path) == 0 else {
@@ -45,7 +46,7 @@ package enum DirectoryRemoval {
     }
   }
 
-  /// A mount point stays, and what holds something else.
+  /// Removes a directory, unless it is a mount point or not empty.
   static func removeDirectory(_ path: String) throws(CommandFailure) {
     guard rmdir(path) != 0, ![ENOENT, ENOTEMPTY, EBUSY].contains(errno) else { return }
     throw CommandFailure("cannot remove \(path): \(Errno(rawValue: errno))")

@@ -1,5 +1,5 @@
 /// The bounds of this module.
 package enum Limits {
-  /// Nodes of a local cluster: more processes than that help nobody on one machine.
+  /// The maximum number of nodes in a local cluster. More have no benefit on one machine.
   package static let localNodes = 9
 }

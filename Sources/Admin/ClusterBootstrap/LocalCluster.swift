@@ -6,26 +6,26 @@ package import PosixStorage
 internal import SystemPackage
 internal import WriteAheadLog
 
-/// The nodes of a cluster whose data directories lie side by side: DIR/n1, DIR/n2, …
+/// A cluster whose node directories share one parent: DIR/n1, DIR/n2, …
 package struct LocalCluster: Sendable {
   /// One node of the cluster.
   package struct Node: Sendable {
-    /// DIR/nK.
+    /// The node's directory, `DIR/n<ID>`.
     let directory: String
-    /// The data directory: the same, unless node.yaml names another.
+    /// The data directory. Equal to `directory` unless node.yaml overrides it.
     package let data: String
-    package let file: NodeFile
+    package let file: BasicNodeConfiguration
 
-    package var configuration: String { directory + "/" + NodeFile.name }
+    package var configuration: String { directory + "/" + BasicNodeConfiguration.name }
     package var log: String { directory + "/kvnode.log" }
   }
 
-  /// Absolute.
+  /// The absolute path of the cluster's directory.
   package let directory: String
-  /// Ascending by id.
+  /// The nodes, in ascending order of ID.
   package let nodes: [Node]
 
-  /// Reads what `cluster init` wrote; no nodes when there is nothing.
+  /// Loads the cluster that `cluster init` created. `nodes` is empty if there is none.
   package init(directory: String) throws(CommandFailure) {
     self.directory = try Paths.absolute(directory)
     var nodes: [Node] = []
@@ -50,14 +50,14 @@ package struct LocalCluster: Sendable {
     return node
   }
 
-  /// The virtual address and then the nodes: what a client of this cluster connects to.
+  /// The client endpoints: the virtual IP, then the nodes.
   package var addresses: [HostPort] {
     (nodes.first?.file.virtualAddress.map { [$0] } ?? []) + nodes.map(\.file.client)
   }
 
   /// The process that has locked a data directory.
   package static func holder(of directory: String) throws(CommandFailure) -> LockHolder? {
-    do throws(LockFault) {
+    do throws(DirectoryLockError) {
       return try DirectoryLock.holder(of: directory)
     } catch {
       throw CommandFailure("cannot open \(directory): \(error)")
@@ -75,7 +75,7 @@ package struct LocalCluster: Sendable {
   /// Whether a node's directory has more than certificates and leftovers. Data without a readable
   /// identity counts too.
   package static func hasData(_ path: String) throws(CommandFailure) -> Bool {
-    try !names(in: path).allSatisfy(NodeDirectory.isNothing)
+    try !names(in: path).allSatisfy(NodeDirectory.isNonData)
   }
 
   /// Every DIR/n<number>, whatever is in it; none when DIR does not exist.
@@ -86,9 +86,9 @@ package struct LocalCluster: Sendable {
     .map { directory + "/" + $0 }.sorted()
   }
 
-  /// The names in a directory; empty when there is none.
+  /// Lists a directory. Empty if the directory does not exist.
   static func names(in directory: String) throws(CommandFailure) -> [String] {
-    do throws(FileFault) {
+    do throws(FileSystemError) {
       return try PosixFileSystem(root: directory, access: .readOnly).list("")
     } catch {
       if case .notFound = error { return [] }
@@ -99,23 +99,26 @@ package struct LocalCluster: Sendable {
     }
   }
 
-  /// Whoever moves or copies a cluster's directory means what lies in it. So a `node.data` that
-  /// names another place does not count when that is gone, or is a node's directory of its own: the
-  /// one that this was copied from.
-  private static func data(of directory: String, _ file: NodeFile) throws(CommandFailure) -> String
+  /// Resolves a node's data directory. So that a moved or copied cluster uses its own data,
+  /// `node.data` is ignored if that path no longer exists, or is the node directory from which this
+  /// one was copied.
+  private static func data(of directory: String, _ file: BasicNodeConfiguration)
+    throws(CommandFailure) -> String
   {
     guard let named = file.data else { return directory }
-    let place = try Paths.absolute(named)
-    guard place != directory, try Paths.exists(place) else { return directory }
-    guard let other = try? nodeFile(place) else { return place }
-    return other.data == nil || other.data == named ? directory : place
+    let path = try Paths.absolute(named)
+    guard path != directory, try Paths.exists(path) else { return directory }
+    guard let other = try? nodeFile(path) else { return path }
+    return other.data == nil || other.data == named ? directory : path
   }
 
   /// The node.yaml in a data directory; nil if there is none.
-  package static func nodeFile(_ directory: String) throws(CommandFailure) -> NodeFile? {
-    let path = directory + "/" + NodeFile.name
+  package static func nodeFile(_ directory: String) throws(CommandFailure)
+    -> BasicNodeConfiguration?
+  {
+    let path = directory + "/" + BasicNodeConfiguration.name
     guard try Paths.exists(path) else { return nil }
-    guard let file = NodeFile(try configuration(at: path)) else {
+    guard let file = BasicNodeConfiguration(try configuration(at: path)) else {
       throw CommandFailure(
         "\(path) lacks node.id, listen.client or listen.peer; add the missing keys")
     }

@@ -1,29 +1,30 @@
 internal import Certificates
 internal import NodeConfig
 
-/// What the names in a node's directory mean.
+/// Classifies the entries of a node's directory by name.
 enum NodeDirectory {
-  /// Whether a directory that holds only such names holds no data: who runs there, certificates,
-  /// what a file system keeps in its root, and data that never took its place.
-  static func isNothing(_ name: String) -> Bool {
-    ["lock", CertificateFolder.name, fileSystemsOwn].contains(name) || isPreparation(name)
+  /// Whether the entry does not count as node data: the lock file, certificates, `lost+found`, or
+  /// staged data that was never activated.
+  static func isNonData(_ name: String) -> Bool {
+    ["lock", CertificateDirectory.name, lostAndFound].contains(name) || isStaging(name)
   }
 
-  /// Whether kvnode or kvctl made it.
-  static func isOurs(_ name: String) -> Bool {
+  /// Whether kvnode or kvctl creates an entry with this name.
+  static func isKnownEntry(_ name: String) -> Bool {
     let names = [
-      "identity", "identity.partial", "ballot", "reserve", "wal", "snapshots", NodeFile.name,
+      "identity", "identity.partial", "ballot", "reserve", "wal", "snapshots",
+      BasicNodeConfiguration.name,
       "kvnode.log", "addresses", "users-sign-in", "founding", "claims", "epochs", "epochs.partial",
       "shutdown", "shutdown.partial",
     ]
-    return isNothing(name) || names.contains(name) || name.hasPrefix("before-epoch-")
+    return isNonData(name) || names.contains(name) || name.hasPrefix("before-epoch-")
   }
 
   /// Made by mkfs in the root of ext2 to ext4, for fsck.
-  static let fileSystemsOwn = "lost+found"
+  static let lostAndFound = "lost+found"
 
-  /// Where `EpochChange` prepares data.
-  static func isPreparation(_ name: String) -> Bool {
+  /// Whether the entry is a staging directory of `EpochChange`.
+  static func isStaging(_ name: String) -> Bool {
     name.hasPrefix("epoch-") && name.hasSuffix(".new")
   }
 }

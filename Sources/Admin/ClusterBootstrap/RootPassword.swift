@@ -26,7 +26,7 @@ package struct RootPassword {
     guard let record = PasswordRecord.make(Bytes(password.utf8)) else {
       throw CommandFailure("cannot hash the root password: 16 MiB of free memory is required")
     }
-    let changes: [RightsChange] = [
+    let changes: [AuthChange] = [
       .addUser("root", password: record), .grant(role: "root", to: "root"), .enable,
     ]
     return Command(.rights(changes)).encoded()[...]

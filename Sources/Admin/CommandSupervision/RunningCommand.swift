@@ -6,7 +6,7 @@ internal import NIOPosix
 /// period. Its owner calls `poll` in a loop.
 final class RunningCommand {
   let tree: ProcessTree
-  /// As of the last `poll`.
+  /// The state of the process tree as of the last `poll`.
   private(set) var state: ProcessTree.State
   private let gracePeriod: Duration
   private var killTime: ContinuousClock.Instant?
@@ -19,8 +19,9 @@ final class RunningCommand {
     state = tree.state
   }
 
-  /// Nothing is left to wait for. Unless `state.isGone`, some process may have survived.
-  var isOver: Bool {
+  /// Whether waiting is over: all processes exited, the supervisor died, or the kill timed out.
+  /// Processes may survive in the last two cases.
+  var isFinished: Bool {
     state.isGone || state.isAbandoned || killedAt.map { .now > $0 + Limits.killTimeout } == true
   }
 

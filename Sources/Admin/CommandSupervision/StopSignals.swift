@@ -1,23 +1,24 @@
 internal import Glibc
 internal import Synchronization
 
-/// The signals that tell kvctl to stop, caught so that it can end its command and release its lock.
+/// Catches termination signals, so that kvctl can stop its command and release its lock first.
 package enum StopSignals {
-  struct Received {
+  struct ReceivedSignal {
     let number: Int32
     /// Ctrl-C or Ctrl-\, which the terminal has sent to the command too.
     let isKeystroke: Bool
   }
 
-  /// Negative for a keystroke.
+  /// The last signal number, negated if it came from the keyboard, or 0 if none is pending.
   private static let last = Atomic<Int32>(0)
   private static let ignoresKeystrokes = Atomic<Bool>(false)
 
-  /// From now on they are only recorded.
-  package static func catchAll() {
-    // Both must be initialised before a signal handler touches them.
+  /// Installs handlers that record the signals instead of terminating the process.
+  package static func installHandlers() {
+    // Both lazy statics must be initialized before a signal handler accesses them.
     last.store(0, ordering: .relaxed)
-    // This is how a script keeps Ctrl-C from its background jobs. kill(1) still counts.
+    // Shell scripts start background jobs with SIGINT ignored. Honor that for Ctrl-C, but not for
+    // kill(1).
     ignoresKeystrokes.store(isIgnored(SIGINT), ordering: .relaxed)
     var action = sigaction()
     action.sa_flags = SA_SIGINFO | SA_RESTART
@@ -32,14 +33,14 @@ package enum StopSignals {
     }
   }
 
-  /// The last one received and not yet taken.
-  static var pending: Received? { received(last.load(ordering: .relaxed)) }
+  /// The last signal that `take` has not consumed yet.
+  static var pending: ReceivedSignal? { received(last.load(ordering: .relaxed)) }
 
-  static func take() -> Received? { received(last.exchange(0, ordering: .relaxed)) }
+  static func take() -> ReceivedSignal? { received(last.exchange(0, ordering: .relaxed)) }
 
   /// Ends kvctl as the signal would have, so that a shell or systemd sees the cause.
   static func exit(by number: Int32) -> Never {
-    // Nobody wants a core dump of an orderly stop.
+    // Do not re-raise SIGQUIT, which would dump core after a graceful stop.
     if number != SIGQUIT {
       signal(number, SIG_DFL)
       // Worker threads block signals, and another thread might take it only after `exit` below.
@@ -51,8 +52,8 @@ package enum StopSignals {
     Glibc.exit(128 + number)
   }
 
-  private static func received(_ value: Int32) -> Received? {
-    value == 0 ? nil : Received(number: abs(value), isKeystroke: value < 0)
+  private static func received(_ value: Int32) -> ReceivedSignal? {
+    value == 0 ? nil : ReceivedSignal(number: abs(value), isKeystroke: value < 0)
   }
 
   private static func isIgnored(_ number: Int32) -> Bool {

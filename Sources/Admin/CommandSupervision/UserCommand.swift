@@ -6,20 +6,21 @@ internal import SystemPackage
 
 /// A command that the user gave after `--`. It shares kvctl's terminal and outputs.
 struct UserCommand {
-  let words: [String]
+  let arguments: [String]
   /// Changes to kvctl's environment. Nil, or a value that Linux cannot pass, removes the variable.
   var environment: [String: String?] = [:]
-  /// Its standard input; nil: kvctl's.
+  /// The command's standard input, or nil to inherit kvctl's.
   var input: Bytes?
-  /// The time from the first signal that stops it to SIGKILL.
+  /// The time between the first termination signal and SIGKILL.
   var gracePeriod: Duration
 
-  /// - Parameter deadline: when it is killed with its descendants, whatever becomes of kvctl.
+  /// - Parameter deadline: When the command and its descendants are killed, even if kvctl hangs or
+  ///   dies.
   func start(deadline: ContinuousClock.Instant? = nil) throws(CommandFailure) -> RunningCommand {
     let file = try input.map { bytes throws(CommandFailure) in try Self.file(of: bytes) }
     defer { if let file { fclose(file) } }
-    let invocation = Invocation(
-      words, environment: environment.mapValues { $0.flatMap(Self.passable) },
+    let invocation = ProcessInvocation(
+      arguments, environment: environment.mapValues { $0.flatMap(Self.validEnvironmentValue) },
       input: file.map { fileno($0) })
     do throws(SpawnError) {
       return RunningCommand(
@@ -29,8 +30,8 @@ struct UserCommand {
     }
   }
 
-  /// A variable holds no zero byte, and at most 128 KiB.
-  private static func passable(_ value: String) -> String? {
+  /// Returns nil if the value contains a NUL byte or is too large for an environment variable.
+  private static func validEnvironmentValue(_ value: String) -> String? {
     value.utf8.count <= Limits.variableBytes && !value.utf8.contains(0) ? value : nil
   }
 

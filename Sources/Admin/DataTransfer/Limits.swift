@@ -1,32 +1,34 @@
 internal import ClientProtocol
 
-/// The bounds of this module.
+/// Size and timing limits for loads and imports.
 enum Limits {
-  /// Bytes of one line of `load`: the longest key and value as `export` prints them, every byte
-  /// escaped as `\u00HH`, and room for other members.
+  /// The maximum line length for `load`: the largest key and value with every byte escaped as
+  /// `\u00HH`, plus room for other JSON fields.
   static let lineBytes = 6 * (SizeLimits.keyBytes + SizeLimits.valueBytes) + (64 << 10)
-  /// Bytes of keys and values that `load` has in flight: a quarter of what a node holds for all
-  /// its clients.
+  /// The maximum key and value bytes that `load` has in flight: a quarter of a node's budget for
+  /// all clients.
   static let loadBytes = 16 << 20
-  /// Bytes of keys and values in one transaction of several writes: as base64, a third of a node's
-  /// `body_bytes`.
+  /// The maximum key and value bytes in a batched transaction. In base64, this is a third of a
+  /// node's `body_bytes`.
   static let batchBytes = 1 << 20
-  /// Keys of the first page that is read from an etcd: eight of the largest values, as base64, are
-  /// half of the longest response that the client reads.
+  /// The number of keys in the first page read from etcd. Eight maximum-size values in base64 are
+  /// half of the client's response limit.
   static let firstPageKeys = 8
-  /// Keys of a later page at most, and the bytes that it aims at.
+  /// The maximum key count and the target byte size of later pages.
   static let pageKeys = 500
   static let pageBytes = 4 << 20
   /// Bytes of a key that an error message shows.
   static let shownKeyBytes = 100
-  /// Rows of a table that are looked at to find out what separates its cells: a few decide, and the
-  /// rest costs a millisecond.
-  static let rowsOfPreview = 200
-  /// Keys of a lease that an import looks up in its source, one request each, to recognise it.
+  /// The number of CSV rows sampled to detect the separator. Parsing them takes about a
+  /// millisecond.
+  static let separatorSampleRows = 200
+  /// The number of a lease's keys that are looked up in the source, one request each, to recognize
+  /// an earlier copy.
   static let comparedLeaseKeys = 100
-  /// The least by which an import raises the revision: 11 days of 10,000 writes a second.
+  /// The minimum gap between etcd's revision and the destination's: 11 days at 10,000 writes per
+  /// second.
   static let revisionGap: UInt64 = 10_000_000_000
-  /// Keys that a message names; it counts the rest.
+  /// The number of keys that a message lists. Further keys are only counted.
   static let shownKeys = 10
   /// Concurrent requests of an import: enough to share commits, and within the client's pool.
   static let importRequests = 32

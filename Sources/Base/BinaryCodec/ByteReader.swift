@@ -1,6 +1,6 @@
-/// Why bytes could not be read. The caller refuses the whole message or record: a part of it is
-/// never used.
-public enum DecodingFault: Error, Equatable, Sendable {
+/// A failure to decode bytes. The caller must reject the whole message or record and never use part
+/// of it.
+public enum BinaryDecodingError: Error, Equatable, Sendable {
   /// The bytes end before the value does.
   case truncated(needed: Int, available: Int)
   /// A length or count exceeds the limit that the reader set for it.
@@ -13,7 +13,8 @@ public enum DecodingFault: Error, Equatable, Sendable {
   case trailing(Int)
 }
 
-/// Reads values from bytes that may be anything: every read is bounded, nothing traps.
+/// Decodes values from untrusted bytes. Every read is bounds-checked and throws instead of
+/// trapping.
 public struct ByteReader: Sendable {
   private let bytes: Bytes
   /// Where the next read starts, as an index of the slice given to `init`.
@@ -25,25 +26,25 @@ public struct ByteReader: Sendable {
   }
   public init(_ bytes: [UInt8]) { self.init(bytes[...]) }
 
-  /// Bytes not read yet.
+  /// The number of unread bytes.
   public var remaining: Int { bytes.endIndex - offset }
 
   /// The next one, two, four or eight bytes as a little-endian number; throws `truncated` when
   /// there are fewer.
-  public mutating func readUInt8() throws(DecodingFault) -> UInt8 { try integer() }
-  public mutating func readUInt16() throws(DecodingFault) -> UInt16 { try integer() }
-  public mutating func readUInt32() throws(DecodingFault) -> UInt32 { try integer() }
-  public mutating func readUInt64() throws(DecodingFault) -> UInt64 { try integer() }
+  public mutating func readUInt8() throws(BinaryDecodingError) -> UInt8 { try readInteger() }
+  public mutating func readUInt16() throws(BinaryDecodingError) -> UInt16 { try readInteger() }
+  public mutating func readUInt32() throws(BinaryDecodingError) -> UInt32 { try readInteger() }
+  public mutating func readUInt64() throws(BinaryDecodingError) -> UInt64 { try readInteger() }
 
-  /// 0 or 1; anything else is refused, so that equal values have equal bytes.
-  public mutating func readBool() throws(DecodingFault) -> Bool {
+  /// Reads 0 or 1. Any other byte is rejected, so that each value has exactly one encoding.
+  public mutating func readBool() throws(BinaryDecodingError) -> Bool {
     let byte = try readUInt8()
     guard byte <= 1 else { throw .unknown("flag", value: UInt64(byte)) }
     return byte == 1
   }
 
   /// The next `count` bytes, sharing the buffer.
-  public mutating func readRaw(_ count: Int) throws(DecodingFault) -> Bytes {
+  public mutating func readRaw(_ count: Int) throws(BinaryDecodingError) -> Bytes {
     guard count >= 0, count <= remaining else {
       throw .truncated(needed: count, available: remaining)
     }
@@ -53,14 +54,15 @@ public struct ByteReader: Sendable {
   }
 
   /// A 32-bit length of at most `limit`, then that many bytes, sharing the buffer.
-  public mutating func readSized(limit: Int) throws(DecodingFault) -> Bytes {
+  public mutating func readSized(limit: Int) throws(BinaryDecodingError) -> Bytes {
     let count = Int(try readUInt32())
     guard count <= limit else { throw .tooLong(length: count, limit: limit) }
     return try readRaw(count)
   }
 
-  /// A 32-bit length of at most `limit` bytes, then UTF-8; ill-formed text is refused.
-  public mutating func readText(limit: Int) throws(DecodingFault) -> String {
+  /// Reads a 32-bit length of at most `limit`, then that many bytes of UTF-8. Throws on invalid
+  /// UTF-8.
+  public mutating func readText(limit: Int) throws(BinaryDecodingError) -> String {
     let bytes = try readSized(limit: limit)
     guard let text = String(validating: bytes, as: UTF8.self) else {
       throw .inconsistent("text is not UTF-8")
@@ -69,7 +71,7 @@ public struct ByteReader: Sendable {
   }
 
   /// A 32-bit count of at most `limit` items.
-  public mutating func readCount(limit: Int) throws(DecodingFault) -> Int {
+  public mutating func readCount(limit: Int) throws(BinaryDecodingError) -> Int {
     let count = Int(try readUInt32())
     guard count <= limit else { throw .tooLong(length: count, limit: limit) }
     return count
@@ -77,28 +79,29 @@ public struct ByteReader: Sendable {
 
   /// A presence byte, then the value when there is one.
   public mutating func readOptional<Value>(
-    _ body: (inout ByteReader) throws(DecodingFault) -> Value
-  ) throws(DecodingFault) -> Value? {
+    _ body: (inout ByteReader) throws(BinaryDecodingError) -> Value
+  ) throws(BinaryDecodingError) -> Value? {
     try readBool() ? try body(&self) : nil
   }
 
-  /// Refuses bytes after the last value.
-  public func finish() throws(DecodingFault) {
+  /// Throws if unread bytes remain.
+  public func finish() throws(BinaryDecodingError) {
     guard remaining == 0 else { throw .trailing(remaining) }
   }
 
-  private mutating func integer<Value: FixedWidthInteger>() throws(DecodingFault) -> Value {
+  private mutating func readInteger<Value: FixedWidthInteger>() throws(BinaryDecodingError) -> Value
+  {
     let size = MemoryLayout<Value>.size
     guard remaining >= size else { throw .truncated(needed: size, available: remaining) }
-    let place = offset - bytes.startIndex
+    let byteOffset = offset - bytes.startIndex
     offset += size
     return bytes.withUnsafeBytes {
-      Value(littleEndian: $0.loadUnaligned(fromByteOffset: place, as: Value.self))
+      Value(littleEndian: $0.loadUnaligned(fromByteOffset: byteOffset, as: Value.self))
     }
   }
 }
 
-extension DecodingFault: CustomStringConvertible {
+extension BinaryDecodingError: CustomStringConvertible {
   /// The cause, for an error message.
   public var description: String {
     switch self {

@@ -1,6 +1,6 @@
 /// Appends values to a growing buffer, integers in little-endian order.
 public struct ByteWriter: Sendable {
-  /// What was written so far.
+  /// The bytes written so far.
   public private(set) var bytes: [UInt8]
 
   /// - Parameter capacity: bytes to reserve; a hint.
@@ -17,19 +17,20 @@ public struct ByteWriter: Sendable {
   public mutating func write(_ value: UInt64) { append(value.littleEndian) }
   public mutating func write(_ value: Bool) { bytes.append(value ? 1 : 0) }
 
-  /// The bytes as they are, without a length.
+  /// Appends the bytes without a length prefix.
   public mutating func write(raw: Bytes) { bytes.append(contentsOf: raw) }
 
-  /// The bytes as they are, without a length.
+  /// Appends the bytes without a length prefix.
   public mutating func write(raw: [UInt8]) { bytes.append(contentsOf: raw) }
 
-  /// The bytes as they are, without a length, from memory that is in no array.
+  /// Appends the bytes without a length prefix.
   public mutating func write(raw: UnsafeRawBufferPointer) { bytes.append(contentsOf: raw) }
 
   /// A 32-bit length, then the bytes.
   public mutating func write(sized: [UInt8]) { write(sized: sized[...]) }
 
-  // Not generic over collections: a payload is copied as one block, whatever module asks.
+  // Not generic over collections, so that the payload is copied in bulk even when called from
+  // another module.
   /// A 32-bit length, then the bytes.
   public mutating func write(sized: Bytes) {
     write(length: sized.count)
@@ -39,7 +40,7 @@ public struct ByteWriter: Sendable {
   /// A 32-bit length, then the text as UTF-8.
   public mutating func write(text: String) { write(sized: Array(text.utf8)) }
 
-  /// A 32-bit length, then the bytes, from memory that is in no array.
+  /// A 32-bit length, then the bytes.
   public mutating func write(sized: UnsafeRawBufferPointer) {
     write(length: sized.count)
     bytes.append(contentsOf: sized)
@@ -53,7 +54,7 @@ public struct ByteWriter: Sendable {
     if let value { body(&self, value) }
   }
 
-  /// So many zeros.
+  /// Appends `count` zero bytes.
   public mutating func write(zeros count: Int) {
     bytes.append(contentsOf: repeatElement(0, count: count))
   }

@@ -2,34 +2,34 @@ internal import CLZ4
 
 /// LZ4 blocks, and frames in the public LZ4 frame format (so that `lz4 -d` reads our snapshots).
 public enum LZ4 {
-  /// Why compressed bytes were refused.
-  public enum Fault: Error, Equatable, Sendable {
+  /// A failure to decompress a block or frame.
+  public enum DecompressionError: Error, Equatable, Sendable {
     /// The claimed raw length exceeds the caller's limit; nothing was allocated.
     case tooLong(length: Int, limit: Int)
-    /// The bytes are no LZ4 data, or do not give exactly the claimed length.
+    /// The bytes are not valid LZ4 data, or do not decompress to exactly the claimed length.
     case damaged
   }
 
-  // LZ4's own maximum: it tries a few places in 256 KiB.
-  private static let leastEffort: Int32 = 65_537
+  // LZ4's maximum acceleration, which probes only a few positions per 256 KiB for matches.
+  private static let maxAcceleration: Int32 = 65_537
 
-  /// The block, or nil when it would not be smaller than `bytes`: then store them raw.
+  /// Returns the compressed block, or nil if it would not be smaller than `bytes`.
   public static func compressBlock(_ bytes: Bytes) -> [UInt8]? {
     compressBlock(bytes, atMost: bytes.count - 1)
   }
 
-  /// The block, or nil when it would be longer than `room` bytes; finding that out takes less time
-  /// than making the block.
-  public static func compressBlock(_ bytes: Bytes, atMost room: Int) -> [UInt8]? {
-    guard room > 0, room <= Int(Int32.max), bytes.count <= Int(LZ4_MAX_INPUT_SIZE) else {
+  /// Returns the compressed block, or nil if it would exceed `capacity` bytes. Giving up early is
+  /// faster than compressing the whole block.
+  public static func compressBlock(_ bytes: Bytes, atMost capacity: Int) -> [UInt8]? {
+    guard capacity > 0, capacity <= Int(Int32.max), bytes.count <= Int(LZ4_MAX_INPUT_SIZE) else {
       return nil
     }
-    let block = [UInt8](unsafeUninitializedCapacity: room) { target, written in
+    let block = [UInt8](unsafeUninitializedCapacity: capacity) { target, written in
       let count = bytes.withUnsafeBytes { source in
         target.withMemoryRebound(to: CChar.self) { out in
           source.withMemoryRebound(to: CChar.self) { input in
             LZ4_compress_default(
-              input.baseAddress, out.baseAddress, Int32(input.count), Int32(room))
+              input.baseAddress, out.baseAddress, Int32(input.count), Int32(capacity))
           }
         }
       }
@@ -42,14 +42,14 @@ public enum LZ4 {
   /// allocation, because it comes from a header that may be damaged or hostile.
   public static func decompressBlock(
     _ block: Bytes, length: Int, limit: Int
-  ) throws(Fault) -> [UInt8] {
-    let areCInts = max(length, block.count) <= Int(Int32.max)
-    guard length >= 0, length <= limit, areCInts else {
+  ) throws(DecompressionError) -> [UInt8] {
+    let fitsInt32 = max(length, block.count) <= Int(Int32.max)
+    guard length >= 0, length <= limit, fitsInt32 else {
       throw .tooLong(length: length, limit: limit)
     }
-    var got: Int32 = -1
+    var decodedCount: Int32 = -1
     let raw = [UInt8](unsafeUninitializedCapacity: length) { target, written in
-      got = block.withUnsafeBytes { source in
+      decodedCount = block.withUnsafeBytes { source in
         target.withMemoryRebound(to: CChar.self) { out in
           source.withMemoryRebound(to: CChar.self) { input in
             LZ4_decompress_safe(
@@ -57,41 +57,43 @@ public enum LZ4 {
           }
         }
       }
-      written = max(0, Int(got))
+      written = max(0, Int(decodedCount))
     }
-    guard got == Int32(length) else { throw .damaged }
+    guard decodedCount == Int32(length) else { throw .damaged }
     return raw
   }
 
-  /// How much time is spent to make a frame short.
-  public enum Effort: Sendable {
+  /// The trade-off between compression speed and frame size.
+  public enum CompressionLevel: Sendable {
     case full
-    /// For bytes that will not shrink: little more than a copy.
+    /// The fastest level, for incompressible data. Costs little more than a copy.
     case least
   }
 
-  /// One whole frame of the public format, with the content's size and without its checksum: the
-  /// caller has one of its own, and computing this costs nearly as much as compressing.
-  public static func compressFrame(_ bytes: Bytes, _ effort: Effort = .full) -> [UInt8] {
+  /// Compresses `bytes` into one standard LZ4 frame that includes the content size. The content
+  /// checksum is omitted: the caller has its own, and LZ4's costs nearly as much as compression.
+  public static func compressFrame(_ bytes: Bytes, _ level: CompressionLevel = .full) -> [UInt8] {
     var preferences = LZ4F_preferences_t()
     preferences.frameInfo.contentSize = UInt64(bytes.count)
     preferences.frameInfo.blockSizeID = LZ4F_max256KB
-    // A level below zero is LZ4's acceleration: how far it steps when it finds nothing.
-    if effort == .least { preferences.compressionLevel = -leastEffort }
-    let room = LZ4F_compressFrameBound(bytes.count, &preferences)
-    return [UInt8](unsafeUninitializedCapacity: room) { target, written in
+    // A negative level sets LZ4's acceleration: how far to skip ahead when no match is found.
+    if level == .least { preferences.compressionLevel = -maxAcceleration }
+    let capacity = LZ4F_compressFrameBound(bytes.count, &preferences)
+    return [UInt8](unsafeUninitializedCapacity: capacity) { target, written in
       let count = bytes.withUnsafeBytes { source in
         LZ4F_compressFrame(
-          target.baseAddress, room, source.baseAddress, source.count, &preferences)
+          target.baseAddress, capacity, source.baseAddress, source.count, &preferences)
       }
       precondition(LZ4F_isError(count) == 0, "LZ4F_compressFrame failed within its own bound")
       written = count
     }
   }
 
-  /// The content of exactly one frame that says its content size. The size is checked against
-  /// `limit` before any allocation; missing, extra or damaged bytes are refused.
-  public static func decompressFrame(_ frame: Bytes, limit: Int) throws(Fault) -> [UInt8] {
+  /// Decompresses exactly one frame, which must declare its content size. The size is checked
+  /// against `limit` before any allocation. Throws on missing, extra or corrupt bytes.
+  public static func decompressFrame(_ frame: Bytes, limit: Int) throws(DecompressionError)
+    -> [UInt8]
+  {
     var context: OpaquePointer?
     guard LZ4F_isError(LZ4F_createDecompressionContext(&context, UInt32(LZ4F_VERSION))) == 0 else {
       throw .damaged
@@ -111,34 +113,34 @@ public enum LZ4 {
     var options = LZ4F_decompressOptions_t()
     // Promises LZ4 that the decompressed bytes do not move between its calls.
     options.stableDst = 1
-    var whole = false
+    var isComplete = false
     let raw = [UInt8](unsafeUninitializedCapacity: length) { target, written in
       written = body.withUnsafeBytes { source in
         var read = 0
-        var made = 0
+        var produced = 0
         while read < source.count {
-          var room = length - made
-          var left = source.count - read
+          var capacity = length - produced
+          var inputSize = source.count - read
           let result = LZ4F_decompress(
-            context, target.baseAddress.map { $0 + made }, &room,
-            source.baseAddress.map { $0 + read }, &left, &options)
-          guard LZ4F_isError(result) == 0, room > 0 || left > 0 else { return made }
-          made += room
-          read += left
+            context, target.baseAddress.map { $0 + produced }, &capacity,
+            source.baseAddress.map { $0 + read }, &inputSize, &options)
+          guard LZ4F_isError(result) == 0, capacity > 0 || inputSize > 0 else { return produced }
+          produced += capacity
+          read += inputSize
           if result == 0 {
-            whole = read == source.count && made == length
-            return made
+            isComplete = read == source.count && produced == length
+            return produced
           }
         }
-        return made
+        return produced
       }
     }
-    guard whole else { throw .damaged }
+    guard isComplete else { throw .damaged }
     return raw
   }
 }
 
-extension LZ4.Fault: CustomStringConvertible {
+extension LZ4.DecompressionError: CustomStringConvertible {
   /// The cause, for an error message.
   public var description: String {
     switch self {

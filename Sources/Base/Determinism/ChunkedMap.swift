@@ -1,10 +1,11 @@
-/// A map in the order of its keys for many entries that come and go anywhere: sorted chunks, so
-/// that a change moves some hundred entries and not all of them, and a copy shares what did not
-/// change.
+/// An ordered map for many entries with inserts and removals at arbitrary keys. Entries are stored
+/// in sorted chunks, so a mutation moves at most a few hundred of them, and copies share unchanged
+/// chunks.
 @frozen public struct ChunkedMap<Key: Comparable & Sendable, Value: Sendable>: Sendable {
   @usableFromInline typealias Entry = (key: Key, value: Value)
 
-  /// A full chunk is cut in two; one that is less than a quarter full joins its neighbour.
+  /// The maximum entries per chunk. A full chunk is split; one less than a quarter full may merge
+  /// with its neighbor.
   @usableFromInline static var capacity: Int { 256 }
 
   @usableFromInline var chunks: [[Entry]] = []
@@ -18,8 +19,8 @@
   /// The value of a key; setting nil removes it.
   @inlinable public subscript(key: Key) -> Value? {
     get {
-      guard let place = find(key), place.isThere else { return nil }
-      return chunks[place.chunk][place.entry].value
+      guard let position = find(key), position.exists else { return nil }
+      return chunks[position.chunk][position.entry].value
     }
     set {
       if let newValue { insert(newValue, for: key) } else { remove(key) }
@@ -29,47 +30,47 @@
   /// Changes the value of a key in place; nil when there is none.
   @inlinable @discardableResult
   public mutating func update<Result>(_ key: Key, _ change: (inout Value) -> Result) -> Result? {
-    guard let place = find(key), place.isThere else { return nil }
-    return change(&chunks[place.chunk][place.entry].value)
+    guard let position = find(key), position.exists else { return nil }
+    return change(&chunks[position.chunk][position.entry].value)
   }
 
   /// Returns the value that the key had.
   @inlinable @discardableResult
   public mutating func remove(_ key: Key) -> Value? {
-    guard let place = find(key), place.isThere else { return nil }
-    let entry = chunks[place.chunk].remove(at: place.entry)
+    guard let position = find(key), position.exists else { return nil }
+    let entry = chunks[position.chunk].remove(at: position.entry)
     size -= 1
-    joinThin(place.chunk)
+    mergeIfUnderfull(position.chunk)
     return entry.value
   }
 
-  /// The entries from `key` on, ascending, until `body` says false.
+  /// Visits the entries from `key` in ascending order until `body` returns false.
   @inlinable public func visit(from key: Key? = nil, _ body: (Key, Value) -> Bool) {
     guard !chunks.isEmpty else { return }
     var (chunk, entry) = (0, 0)
-    if let key, let place = find(key) { (chunk, entry) = (place.chunk, place.entry) }
+    if let key, let position = find(key) { (chunk, entry) = (position.chunk, position.entry) }
     while chunk < chunks.count {
-      for at in entry..<max(entry, chunks[chunk].count) {
-        guard body(chunks[chunk][at].key, chunks[chunk][at].value) else { return }
+      for index in entry..<max(entry, chunks[chunk].count) {
+        guard body(chunks[chunk][index].key, chunks[chunk][index].value) else { return }
       }
       (chunk, entry) = (chunk + 1, 0)
     }
   }
 
-  @usableFromInline struct Place {
+  @usableFromInline struct Position {
     @usableFromInline let chunk: Int
     @usableFromInline let entry: Int
-    @usableFromInline let isThere: Bool
+    @usableFromInline let exists: Bool
 
-    @inlinable init(chunk: Int, entry: Int, isThere: Bool) {
+    @inlinable init(chunk: Int, entry: Int, exists: Bool) {
       self.chunk = chunk
       self.entry = entry
-      self.isThere = isThere
+      self.exists = exists
     }
   }
 
-  /// Where a key is, or would be; nil in an empty map.
-  @inlinable func find(_ key: Key) -> Place? {
+  /// The position of `key`, or its insertion point if absent. Nil if the map is empty.
+  @inlinable func find(_ key: Key) -> Position? {
     guard !chunks.isEmpty else { return nil }
     var (low, high) = (0, chunks.count)
     while high - low > 1 {
@@ -82,33 +83,33 @@
       let middle = (low + high) / 2
       if chunks[chunk][middle].key < key { low = middle + 1 } else { high = middle }
     }
-    return Place(
+    return Position(
       chunk: chunk, entry: low,
-      isThere: low < chunks[chunk].count && chunks[chunk][low].key == key)
+      exists: low < chunks[chunk].count && chunks[chunk][low].key == key)
   }
 
   @inlinable mutating func insert(_ value: Value, for key: Key) {
-    guard let place = find(key) else {
+    guard let position = find(key) else {
       chunks = [[(key, value)]]
       size = 1
       return
     }
-    guard !place.isThere else {
-      chunks[place.chunk][place.entry].value = value
+    guard !position.exists else {
+      chunks[position.chunk][position.entry].value = value
       return
     }
-    chunks[place.chunk].insert((key, value), at: place.entry)
+    chunks[position.chunk].insert((key, value), at: position.entry)
     size += 1
-    guard chunks[place.chunk].count > Self.capacity else { return }
-    // What grows at its end, as names that count up do, leaves full chunks behind.
-    let isLast = place.chunk == chunks.count - 1 && place.entry == Self.capacity
-    let cut = isLast ? Self.capacity : Self.capacity / 2
-    let right = Array(chunks[place.chunk][cut...])
-    chunks[place.chunk].removeSubrange(cut...)
-    chunks.insert(right, at: place.chunk + 1)
+    guard chunks[position.chunk].count > Self.capacity else { return }
+    // Split at the end when appending, so that ascending keys produce full chunks.
+    let isLast = position.chunk == chunks.count - 1 && position.entry == Self.capacity
+    let splitIndex = isLast ? Self.capacity : Self.capacity / 2
+    let right = Array(chunks[position.chunk][splitIndex...])
+    chunks[position.chunk].removeSubrange(splitIndex...)
+    chunks.insert(right, at: position.chunk + 1)
   }
 
-  @inlinable mutating func joinThin(_ chunk: Int) {
+  @inlinable mutating func mergeIfUnderfull(_ chunk: Int) {
     guard chunks[chunk].count < Self.capacity / 4 else { return }
     if chunks[chunk].isEmpty {
       chunks.remove(at: chunk)

@@ -1,18 +1,16 @@
-/// A queue for millions of elements in which no single operation takes time in proportion to their
-/// number.
+/// A queue for millions of elements that avoids latency spikes proportional to its size.
 ///
-/// An array copies all its elements when it grows, and frees all that are removed at once. Here
-/// elements are in chunks. Growing adds a chunk. Chunks that are removed at the front are set
-/// aside, and the owner frees them with `letGo`, a bounded number of elements at a time.
+/// An array copies all elements when it grows and frees removed elements all at once. This queue
+/// grows by adding a chunk. Chunks removed from the front are retired, and the owner frees them
+/// incrementally with `letGo`.
 ///
-/// Inlinable, as `SortedMap` is: every entry of the log and every superseded version passes
-/// through one.
+/// Inlinable because every log entry and every superseded version passes through such a queue.
 @frozen public struct ChunkedQueue<Element> {
   // Chunks of `chunkCount` elements, the last one shorter; never an empty one.
   @usableFromInline var chunks: [[Element]] = []
-  // Elements of the first chunk that are in the queue no more; less than a chunk.
+  // The number of already removed elements at the start of the first chunk. Less than `chunkCount`.
   @usableFromInline var head = 0
-  @usableFromInline var aside: [[Element]] = []
+  @usableFromInline var retiredChunks: [[Element]] = []
 
   @inlinable public init() {}
 
@@ -20,8 +18,8 @@
     for element in elements { append(element) }
   }
 
-  /// Elements of a chunk: a chunk is freed in some 30 µs, and its number in a queue of a million
-  /// elements is 2,000.
+  /// The number of elements per chunk. Freeing a chunk takes about 30 µs, and a million elements
+  /// need 2,000 chunks.
   @inlinable public static var chunkCount: Int { 512 }
 
   @inlinable public var count: Int {
@@ -33,19 +31,19 @@
   @inlinable public var first: Element? { chunks.first?[head] }
   @inlinable public var last: Element? { chunks.last?.last }
 
-  /// The element so many places behind the first; in bounds.
+  /// The element at `offset` from the front. The offset must be in bounds.
   @inlinable public subscript(offset: Int) -> Element {
     get {
-      let place = head + offset
-      return chunks[place / Self.chunkCount][place % Self.chunkCount]
+      let index = head + offset
+      return chunks[index / Self.chunkCount][index % Self.chunkCount]
     }
     _modify {
-      let place = head + offset
-      yield &chunks[place / Self.chunkCount][place % Self.chunkCount]
+      let index = head + offset
+      yield &chunks[index / Self.chunkCount][index % Self.chunkCount]
     }
   }
 
-  /// Adds an element behind the last, in constant time: none of the others is moved.
+  /// Appends an element in constant time, without moving existing elements.
   @inlinable public mutating func append(_ element: Element) {
     if chunks.last.map({ $0.count == Self.chunkCount }) ?? true {
       var chunk: [Element] = []
@@ -55,17 +53,17 @@
     chunks[chunks.count - 1].append(element)
   }
 
-  /// Removes the first `count` elements; whole chunks of them are set aside until `letGo`.
+  /// Removes the first `count` elements. Their memory is not freed until `letGo` is called.
   @inlinable public mutating func removeFirst(_ count: Int = 1) {
     precondition(count <= self.count, "ChunkedQueue: \(count) of \(self.count) shall go")
     head += count
-    let gone = head / Self.chunkCount
+    let consumedChunks = head / Self.chunkCount
     // When the queue is empty now, its last chunk may be partly filled.
     let isEmpty = head == (chunks.count - 1) * Self.chunkCount + (chunks.last?.count ?? 0)
-    if isEmpty || gone > 0 {
-      let leaving = isEmpty ? chunks.count : gone
-      aside.append(contentsOf: chunks[..<leaving])
-      chunks.removeFirst(leaving)
+    if isEmpty || consumedChunks > 0 {
+      let retiredCount = isEmpty ? chunks.count : consumedChunks
+      retiredChunks.append(contentsOf: chunks[..<retiredCount])
+      chunks.removeFirst(retiredCount)
       head = isEmpty ? 0 : head % Self.chunkCount
     }
   }
@@ -79,22 +77,23 @@
       return
     }
     let end = head + count
-    let whole = (end + Self.chunkCount - 1) / Self.chunkCount
-    chunks.removeLast(chunks.count - whole)
-    chunks[whole - 1].removeLast(chunks[whole - 1].count - (end - (whole - 1) * Self.chunkCount))
+    let keptChunks = (end + Self.chunkCount - 1) / Self.chunkCount
+    chunks.removeLast(chunks.count - keptChunks)
+    chunks[keptChunks - 1].removeLast(
+      chunks[keptChunks - 1].count - (end - (keptChunks - 1) * Self.chunkCount))
   }
 
-  /// Removed elements that were set aside and are not freed yet.
-  @inlinable public var waiting: Int { aside.reduce(0) { $0 + $1.count } }
+  /// The number of removed elements that have not been freed yet.
+  @inlinable public var waiting: Int { retiredChunks.reduce(0) { $0 + $1.count } }
 
-  /// Frees at most `count` of the elements that were set aside.
+  /// Frees the memory of at most `count` previously removed elements.
   @inlinable public mutating func letGo(_ count: Int) {
-    var left = count
-    while left > 0, let oldest = aside.last?.count {
-      let going = Swift.min(left, oldest)
-      aside[aside.count - 1].removeLast(going)
-      if going == oldest { aside.removeLast() }
-      left -= going
+    var remaining = count
+    while remaining > 0, let chunkSize = retiredChunks.last?.count {
+      let batchSize = Swift.min(remaining, chunkSize)
+      retiredChunks[retiredChunks.count - 1].removeLast(batchSize)
+      if batchSize == chunkSize { retiredChunks.removeLast() }
+      remaining -= batchSize
     }
   }
 }
@@ -113,7 +112,7 @@ extension ChunkedQueue: Sequence {
   }
 }
 
-// Equal queues have equal elements, wherever their chunks begin.
+// Equality compares elements and ignores chunk boundaries.
 extension ChunkedQueue: Equatable where Element: Equatable {
   @inlinable public static func == (a: Self, b: Self) -> Bool { a.elementsEqual(b) }
 }

@@ -1,9 +1,8 @@
-/// A point on one node's monotonic clock, in nanoseconds since an origin that only that node knows.
+/// A point on one node's monotonic clock, in nanoseconds since a node-local origin.
 ///
-/// Time is data: below the World floor nothing reads a clock, every input carries the instant at
-/// which it happened. In production it is CLOCK_BOOTTIME, which goes on counting while the machine
-/// is suspended (a lease must not survive a suspend, clock_gettime(2)); in simulation it is
-/// virtual.
+/// Deterministic modules never read a clock; every input carries its timestamp. Production uses
+/// CLOCK_BOOTTIME, which keeps counting during suspend (a lease must not survive a suspend,
+/// clock_gettime(2)). Simulation uses virtual time.
 public struct Instant: Comparable, Hashable, Sendable {
   /// Nanoseconds since the clock's origin.
   public let nanoseconds: UInt64
@@ -18,10 +17,10 @@ public struct Instant: Comparable, Hashable, Sendable {
   }
   /// Saturates at `distantFuture`.
   @inlinable public static func + (a: Instant, span: TimeSpan) -> Instant {
-    let (sum, over) = a.nanoseconds.addingReportingOverflow(span.nanoseconds)
-    return over ? .distantFuture : Instant(nanoseconds: sum)
+    let (sum, overflow) = a.nanoseconds.addingReportingOverflow(span.nanoseconds)
+    return overflow ? .distantFuture : Instant(nanoseconds: sum)
   }
-  /// How long `self` lies after `earlier`; zero when it does not.
+  /// The time elapsed since `earlier`, or zero if `earlier` is later than this instant.
   @inlinable public func since(_ earlier: Instant) -> TimeSpan {
     TimeSpan(nanoseconds: self > earlier ? nanoseconds - earlier.nanoseconds : 0)
   }

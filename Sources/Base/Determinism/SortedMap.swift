@@ -1,12 +1,12 @@
-/// A map that is iterated in the order of its keys, so that every run takes the same path.
+/// A map with deterministic iteration in key order.
 ///
-/// `Dictionary` has another order in each process, so iterating one would make two replicas, or two
-/// runs of one seed, differ. Entries are in one sorted array: right for peers, members and pending
-/// requests (up to some thousands); appending a key larger than all others, the usual case, costs
-/// O(1), anything else O(n).
+/// `Dictionary` order varies between processes, so iterating one would make replicas, or runs with
+/// the same seed, diverge. Entries are kept in a sorted array, which suits peers, members and
+/// pending requests (up to a few thousand). Appending a new largest key, the usual case, is O(1);
+/// other inserts and removals are O(n).
 ///
-/// Inlinable, so that every module gets its own code for its own keys: a turn of a replica makes
-/// dozens of look-ups, and called generically they took 28 % of a simulated cluster's time.
+/// Inlinable so that each module specializes it: a replica does dozens of lookups per event-loop
+/// iteration, and unspecialized lookups took 28 % of simulation time.
 @frozen public struct SortedMap<Key: Comparable, Value> {
   @usableFromInline var sortedKeys: [Key] = []
   @usableFromInline var sortedValues: [Value] = []
@@ -14,7 +14,7 @@
   @inlinable public init() {}
 
   @inlinable public var keys: [Key] { sortedKeys }
-  /// In the order of their keys.
+  /// The values in key order.
   @inlinable public var values: [Value] { sortedValues }
 
   /// Later pairs win over earlier ones of the same key.
@@ -89,7 +89,7 @@
     return removed
   }
 
-  // The first place whose key is not smaller; looks at the end first because keys mostly grow.
+  // The first index whose key is at least `key`. Checks the end first because keys usually ascend.
   @inlinable func position(of key: Key) -> Int {
     guard let last = sortedKeys.last else { return 0 }
     if last < key { return sortedKeys.count }

@@ -1,18 +1,19 @@
-/// How far clocks are trusted: two of them drift apart by at most one part in a hundred of either.
-/// Crystals keep within 100 parts in a million; the rest is for machines whose hosts adjust them.
+/// Clock drift margins. Clock rates are assumed to differ by at most ρ = 1 %. Crystals stay within
+/// 100 ppm; the rest allows for virtual machines whose hosts adjust their clocks.
 extension TimeSpan {
-  /// No longer, by any clock, than this span is by the one it was measured with: divided by
-  /// (1 + ρ)², once for each of two clocks.
+  /// A lower bound for this duration as measured by any other clock: divided by (1 + ρ)², where ρ
+  /// is the 1 % drift allowed for each of the two clocks.
   @inlinable public var shortened: TimeSpan { TimeSpan(nanoseconds: nanoseconds / 10_201 * 10_000) }
 
-  /// Certainly as long, by any other clock: times (1 + ρ)².
+  /// An upper bound for this duration as measured by any other clock: multiplied by (1 + ρ)², where
+  /// ρ is the 1 % drift allowed per clock.
   @inlinable public var stretched: TimeSpan {
     TimeSpan(nanoseconds: nanoseconds / 10_000 * 10_201 + 10_201)
   }
 }
 
 extension Instant {
-  /// The instant `span` earlier; the clock's origin, when that lies before it.
+  /// The instant `span` earlier, saturating at the clock's origin.
   @inlinable public static func - (a: Instant, span: TimeSpan) -> Instant {
     Instant(nanoseconds: a.nanoseconds > span.nanoseconds ? a.nanoseconds - span.nanoseconds : 0)
   }

@@ -3,13 +3,12 @@
 /// The standard library's `Duration` counts attoseconds in 128 bits; the core adds and compares
 /// times on every input, so it uses one machine word. 2^64 ns is 584 years.
 public struct TimeSpan: Comparable, Hashable, Sendable {
-  /// Nanoseconds.
   public let nanoseconds: UInt64
 
   @inlinable public init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
 
   public static let zero = TimeSpan(nanoseconds: 0)
-  /// That many units; more than 584 years trap.
+  /// The unit constructors trap on durations longer than 584 years.
   @inlinable public static func nanoseconds(_ n: UInt64) -> TimeSpan { TimeSpan(nanoseconds: n) }
   @inlinable public static func microseconds(_ n: UInt64) -> TimeSpan {
     TimeSpan(nanoseconds: n * 1000)

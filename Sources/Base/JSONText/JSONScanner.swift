@@ -1,7 +1,6 @@
-/// Reads a JSON document from bytes that may be anything, value by value, in the order of the text,
-/// without building a tree.
+/// A pull parser that reads untrusted JSON value by value, without building a tree.
 ///
-/// The caller asks for what it expects and gets it or a `JSONFault`:
+/// Each call returns a value of the expected type or throws a `JSONError`:
 ///
 ///     try scanner.beginObject()
 ///     while let name = try scanner.nextMember() {
@@ -9,30 +8,31 @@
 ///     }
 ///     try scanner.finish()
 public struct JSONScanner: Sendable {
-  /// Objects and arrays inside one another; a bit of `fresh` each. The deepest document of the API,
-  /// nested transactions, needs 32.
+  /// The maximum nesting depth; each level uses one bit of `firstItemMask`. The API's deepest
+  /// documents, nested transactions, need 32.
   public static let depthLimit = 64
 
-  /// What the next value is, by its first byte.
+  /// The type of a JSON value, determined from its first byte.
   public enum Kind: Hashable, Sendable { case object, array, string, number, flag, null }
 
   let text: ArraySlice<UInt8>
-  var at: Int
+  var cursor: Int
   private var depth = 0
-  /// Bit n: nothing was read yet of the container at depth n, so no comma is due.
-  private var fresh: UInt64 = 0
+  /// Bit n is set until the first item of the container at depth n is read, so no comma is
+  /// expected.
+  private var firstItemMask: UInt64 = 0
 
   public init(_ text: ArraySlice<UInt8>) {
     self.text = text
-    at = text.startIndex
+    cursor = text.startIndex
   }
   public init(_ text: [UInt8]) { self.init(text[...]) }
 
   /// The kind of the next value.
-  public mutating func peek() throws(JSONFault) -> Kind {
+  public mutating func peek() throws(JSONError) -> Kind {
     skipSpace()
-    guard at < text.endIndex else { throw .truncated }
-    switch text[at] {
+    guard cursor < text.endIndex else { throw .truncated }
+    switch text[cursor] {
     case UInt8(ascii: "{"): return .object
     case UInt8(ascii: "["): return .array
     case UInt8(ascii: "\""): return .string
@@ -43,51 +43,52 @@ public struct JSONScanner: Sendable {
     }
   }
 
-  /// Enters an object; `nextMember` goes on from there. Throws when another value comes, or when
-  /// the nesting is too deep.
-  public mutating func beginObject() throws(JSONFault) {
-    try take(UInt8(ascii: "{"), "an object")
+  /// Enters an object; iterate it with `nextMember`. Throws if the next value is not an object or
+  /// is nested too deeply.
+  public mutating func beginObject() throws(JSONError) {
+    try consume(UInt8(ascii: "{"), "an object")
     try descend()
   }
 
-  /// Enters an array; `nextElement` goes on from there. Throws as `beginObject` does.
-  public mutating func beginArray() throws(JSONFault) {
-    try take(UInt8(ascii: "["), "an array")
+  /// Enters an array; iterate it with `nextElement`. Throws if the next value is not an array or is
+  /// nested too deeply.
+  public mutating func beginArray() throws(JSONError) {
+    try consume(UInt8(ascii: "["), "an array")
     try descend()
   }
 
   /// The name of the object's next member, whose value must be read or skipped next; nil at the
   /// object's end.
-  public mutating func nextMember() throws(JSONFault) -> String? {
+  public mutating func nextMember() throws(JSONError) -> String? {
     guard try advance(closing: UInt8(ascii: "}"), "a comma or a closing brace") else { return nil }
     let name = try readString()
-    try take(UInt8(ascii: ":"), "a colon")
+    try consume(UInt8(ascii: ":"), "a colon")
     return name
   }
 
   /// Whether the array has another element, which must be read or skipped next.
-  public mutating func nextElement() throws(JSONFault) -> Bool {
+  public mutating func nextElement() throws(JSONError) -> Bool {
     try advance(closing: UInt8(ascii: "]"), "a comma or a closing bracket")
   }
 
   /// The literal true or false.
-  public mutating func readBool() throws(JSONFault) -> Bool {
+  public mutating func readBool() throws(JSONError) -> Bool {
     skipSpace()
-    if takeWord("true") { return true }
-    if takeWord("false") { return false }
+    if consumeLiteral("true") { return true }
+    if consumeLiteral("false") { return false }
     throw .expected("true or false", at: offset)
   }
 
   /// Whether the next value is null; if so it is read.
-  public mutating func readNull() throws(JSONFault) -> Bool {
+  public mutating func readNull() throws(JSONError) -> Bool {
     guard try peek() == .null else { return false }
-    guard takeWord("null") else { throw .expected("null", at: offset) }
+    guard consumeLiteral("null") else { throw .expected("null", at: offset) }
     return true
   }
 
-  /// A whole number; a string of digits is taken too, as many writers keep 64-bit numbers out of
-  /// doubles.
-  public mutating func readUInt64() throws(JSONFault) -> UInt64 {
+  /// Reads an unsigned integer. A string of digits is also accepted, because many encoders quote
+  /// 64-bit numbers to avoid rounding.
+  public mutating func readUInt64() throws(JSONError) -> UInt64 {
     let (start, digits) = try numberText()
     guard let number = UInt64(digits), !digits.hasPrefix("+") else {
       throw .outOfRange(at: start)
@@ -95,110 +96,110 @@ public struct JSONScanner: Sendable {
     return number
   }
 
-  /// A whole number with a sign, as `readUInt64`.
-  public mutating func readInt() throws(JSONFault) -> Int {
+  /// Reads a signed integer, which may be quoted.
+  public mutating func readInt() throws(JSONError) -> Int {
     let (start, digits) = try numberText()
     guard let number = Int(digits), !digits.hasPrefix("+") else { throw .outOfRange(at: start) }
     return number
   }
 
   /// A number with or without a fraction, as the nearest double.
-  public mutating func readDouble() throws(JSONFault) -> Double {
+  public mutating func readDouble() throws(JSONError) -> Double {
     guard try peek() == .number else { throw .expected("a number", at: offset) }
     let (start, digits) = try numberText()
     guard let number = Double(digits) else { throw .outOfRange(at: start) }
     return number
   }
 
-  /// Reads over one value of any kind and gives its text, sharing the buffer.
+  /// Skips one value of any type and returns its text without copying.
   @discardableResult
-  public mutating func skipValue() throws(JSONFault) -> ArraySlice<UInt8> {
+  public mutating func skipValue() throws(JSONError) -> ArraySlice<UInt8> {
     switch try peek() {
     case .object:
-      let start = at
+      let start = cursor
       try beginObject()
       while try nextMember() != nil { try skipValue() }
-      return text[start..<at]
+      return text[start..<cursor]
     case .array:
-      let start = at
+      let start = cursor
       try beginArray()
       while try nextElement() { try skipValue() }
-      return text[start..<at]
+      return text[start..<cursor]
     case .string:
-      let start = at
+      let start = cursor
       _ = try readBytes()
-      return text[start..<at]
+      return text[start..<cursor]
     case .number:
-      let start = at
+      let start = cursor
       _ = try numberText()
-      return text[start..<at]
+      return text[start..<cursor]
     case .flag:
-      let start = at
+      let start = cursor
       _ = try readBool()
-      return text[start..<at]
+      return text[start..<cursor]
     case .null:
-      let start = at
+      let start = cursor
       guard try readNull() else { throw .expected("null", at: offset) }
-      return text[start..<at]
+      return text[start..<cursor]
     }
   }
 
-  /// Refuses text after the document.
-  public mutating func finish() throws(JSONFault) {
+  /// Throws if anything but whitespace follows the document.
+  public mutating func finish() throws(JSONError) {
     skipSpace()
-    guard at == text.endIndex else { throw .trailing(at: offset) }
+    guard cursor == text.endIndex else { throw .trailing(at: offset) }
   }
 
   /// Bytes read so far.
-  public var offset: Int { at - text.startIndex }
+  public var offset: Int { cursor - text.startIndex }
 
   mutating func skipSpace() {
-    while at < text.endIndex {
-      switch text[at] {
-      case 0x20, 0x09, 0x0a, 0x0d: at += 1
+    while cursor < text.endIndex {
+      switch text[cursor] {
+      case 0x20, 0x09, 0x0a, 0x0d: cursor += 1
       default: return
       }
     }
   }
 
-  mutating func take(_ byte: UInt8, _ what: String) throws(JSONFault) {
+  mutating func consume(_ byte: UInt8, _ expected: String) throws(JSONError) {
     skipSpace()
-    guard at < text.endIndex else { throw .truncated }
-    guard text[at] == byte else { throw .expected(what, at: offset) }
-    at += 1
+    guard cursor < text.endIndex else { throw .truncated }
+    guard text[cursor] == byte else { throw .expected(expected, at: offset) }
+    cursor += 1
   }
 
-  private mutating func takeWord(_ word: StaticString) -> Bool {
-    let letters = UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
-    guard text[at...].starts(with: letters) else { return false }
-    at += letters.count
+  private mutating func consumeLiteral(_ word: StaticString) -> Bool {
+    let characters = UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
+    guard text[cursor...].starts(with: characters) else { return false }
+    cursor += characters.count
     return true
   }
 
-  private mutating func descend() throws(JSONFault) {
+  private mutating func descend() throws(JSONError) {
     guard depth < Self.depthLimit else { throw .tooDeep(at: offset) }
-    fresh |= 1 << UInt64(depth)
+    firstItemMask |= 1 << UInt64(depth)
     depth += 1
   }
 
   /// Moves to the next item of the innermost container; false when `bracket` closed it.
   private mutating func advance(
-    closing bracket: UInt8, _ what: String
-  ) throws(JSONFault) -> Bool {
+    closing bracket: UInt8, _ expected: String
+  ) throws(JSONError) -> Bool {
     precondition(depth > 0, "JSONScanner: no container is open at byte \(offset)")
     skipSpace()
-    guard at < text.endIndex else { throw .truncated }
+    guard cursor < text.endIndex else { throw .truncated }
     let bit: UInt64 = 1 << UInt64(depth - 1)
-    if text[at] == bracket {
-      at += 1
-      fresh &= ~bit
+    if text[cursor] == bracket {
+      cursor += 1
+      firstItemMask &= ~bit
       depth -= 1
       return false
     }
-    if fresh & bit != 0 {
-      fresh &= ~bit
+    if firstItemMask & bit != 0 {
+      firstItemMask &= ~bit
     } else {
-      try take(UInt8(ascii: ","), what)
+      try consume(UInt8(ascii: ","), expected)
     }
     return true
   }

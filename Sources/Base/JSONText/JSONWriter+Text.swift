@@ -1,12 +1,12 @@
 extension JSONWriter {
-  /// Appends `text` between quotation marks: runs that need no escape in one piece.
+  /// Appends `text` quoted and escaped. Runs that need no escaping are copied in bulk.
   mutating func append(quoted text: UnsafeRawBufferPointer) {
     append(UInt8(ascii: "\""))
     var start = 0
-    while let at = EscapedBytes.first(in: text, from: start) {
-      append(run: text[start..<at])
-      append(escapeOf: text[at])
-      start = at + 1
+    while let index = JSONEscapeFinder.first(in: text, from: start) {
+      append(run: text[start..<index])
+      append(escapeOf: text[index])
+      start = index + 1
     }
     append(run: text[start...])
     append(UInt8(ascii: "\""))
@@ -15,19 +15,19 @@ extension JSONWriter {
   mutating func append(decimal number: UInt64) {
     var digits: (UInt64, UInt64, UInt32) = (0, 0, 0)
     withUnsafeMutableBytes(of: &digits) { buffer in
-      var at = buffer.count
+      var index = buffer.count
       var rest = number
       repeat {
         let (tens, ones) = rest.quotientAndRemainder(dividingBy: 10)
-        at -= 1
-        buffer[at] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: ones)
+        index -= 1
+        buffer[index] = UInt8(ascii: "0") + UInt8(truncatingIfNeeded: ones)
         rest = tens
       } while rest > 0
-      append(run: UnsafeRawBufferPointer(buffer)[at...])
+      append(run: UnsafeRawBufferPointer(buffer)[index...])
     }
   }
 
-  /// The short escapes of RFC 8259, section 7, where there is one.
+  /// Appends the escape for `byte`, using the short form (RFC 8259, section 7) if there is one.
   private mutating func append(escapeOf byte: UInt8) {
     append(UInt8(ascii: "\\"))
     switch byte {
@@ -38,7 +38,9 @@ extension JSONWriter {
     case 0x0c: append(UInt8(ascii: "f"))
     case 0x0d: append(UInt8(ascii: "r"))
     default:
-      for letter in [UInt8(ascii: "u"), UInt8(ascii: "0"), UInt8(ascii: "0")] { append(letter) }
+      for character in [UInt8(ascii: "u"), UInt8(ascii: "0"), UInt8(ascii: "0")] {
+        append(character)
+      }
       append(UInt8(ascii: "0") + byte >> 4)
       let low = byte & 15
       append(low < 10 ? UInt8(ascii: "0") + low : UInt8(ascii: "a") + low - 10)

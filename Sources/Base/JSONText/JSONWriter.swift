@@ -1,7 +1,7 @@
-/// Writes one JSON document as UTF-8 bytes, compact, in the order of the calls.
+/// Writes one compact JSON document as UTF-8.
 ///
-/// It writes the commas. The caller ends each object that it begins, and inside an object writes
-/// the `name` before each value. Names are literals of the program and are written as they are.
+/// Commas are inserted automatically. The caller must close every container and call `name` before
+/// each value in an object. Names are string literals and are not escaped.
 public struct JSONWriter: Sendable {
   /// The document so far.
   public private(set) var bytes: [UInt8]
@@ -19,7 +19,7 @@ public struct JSONWriter: Sendable {
     needsComma = false
   }
 
-  /// Brackets: what is written between the two calls lies inside.
+  /// Opens an object. Each `begin` call must be balanced by the matching `end` call.
   public mutating func beginObject() { open(UInt8(ascii: "{")) }
   public mutating func endObject() { close(UInt8(ascii: "}")) }
   public mutating func beginArray() { open(UInt8(ascii: "[")) }
@@ -28,43 +28,43 @@ public struct JSONWriter: Sendable {
   /// The name of the member whose value comes next.
   public mutating func name(_ name: StaticString) { self.name(name, suffix: "") }
 
-  /// All digits, though many readers keep only 53 bits of them; `value(hexadecimal:)` is for those
-  /// that must not be rounded.
+  /// Writes the number in decimal. Many parsers keep only 53 bits; use `value(hexadecimal:)` for
+  /// values that must not be rounded.
   public mutating func value(_ number: UInt64) {
-    separate()
+    appendSeparator()
     append(decimal: number)
   }
 
-  /// All digits, with a minus sign where there is one.
+  /// Writes a signed integer in decimal.
   public mutating func value(_ number: Int) {
-    separate()
+    appendSeparator()
     if number < 0 { bytes.append(UInt8(ascii: "-")) }
     append(decimal: UInt64(number.magnitude))
   }
 
-  /// In the shortest form that reads back as the same number; infinities and NaN, which JSON lacks,
-  /// as null.
+  /// Writes the shortest representation that round-trips. Infinities and NaN, which JSON lacks, are
+  /// written as null.
   public mutating func value(_ number: Double) {
     guard number.isFinite else { return null() }
-    separate()
+    appendSeparator()
     bytes.append(contentsOf: number.description.utf8)
   }
 
   /// The literal true or false.
   public mutating func value(_ flag: Bool) {
-    separate()
+    appendSeparator()
     append(literal: flag ? "true" : "false")
   }
 
   /// The literal null.
   public mutating func null() {
-    separate()
+    appendSeparator()
     append(literal: "null")
   }
 
   /// A string, with the escapes that JSON demands and no others.
   public mutating func value(_ text: String) {
-    separate()
+    appendSeparator()
     var text = text
     text.withUTF8 { append(quoted: UnsafeRawBufferPointer($0)) }
   }
@@ -72,20 +72,20 @@ public struct JSONWriter: Sendable {
   /// A string of UTF-8 bytes.
   public mutating func value(text: ArraySlice<UInt8>) {
     precondition(UTF8Text.isWellFormed(text), "JSONWriter: \(text.count) bytes are not UTF-8")
-    separate()
+    appendSeparator()
     text.withUnsafeBytes { append(quoted: $0) }
   }
 
-  /// A whole document written before, as it is.
+  /// Embeds already encoded JSON verbatim.
   public mutating func value(document: some Collection<UInt8>) {
-    separate()
+    appendSeparator()
     bytes.append(contentsOf: document)
   }
 
   /// Sixteen hexadecimal digits as a string: 64 bits that most JSON readers would round to a
   /// double.
   public mutating func value(hexadecimal number: UInt64) {
-    separate()
+    appendSeparator()
     bytes.append(UInt8(ascii: "\""))
     for shift in stride(from: 60, through: 0, by: -4) {
       let digit = UInt8(truncatingIfNeeded: number >> UInt64(shift)) & 15
@@ -124,7 +124,7 @@ public struct JSONWriter: Sendable {
   }
 
   private mutating func open(_ bracket: UInt8) {
-    separate()
+    appendSeparator()
     bytes.append(bracket)
     needsComma = false
   }
@@ -148,7 +148,7 @@ public struct JSONWriter: Sendable {
     needsComma = false
   }
 
-  private mutating func separate() {
+  private mutating func appendSeparator() {
     if needsComma { bytes.append(UInt8(ascii: ",")) }
     needsComma = true
   }

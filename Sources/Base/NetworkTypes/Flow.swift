@@ -1,12 +1,12 @@
-/// One TCP connection, seen from the holder of the address: enough to tell its client that the
-/// holder has changed.
+/// The 4-tuple of a TCP connection to a service address, from the server's side. Used to reset the
+/// client's connection after a failover.
 public struct Flow: Hashable, Sendable, CustomStringConvertible {
   public let local: IPAddress
   public let localPort: UInt16
   public let remote: IPAddress
   public let remotePort: UInt16
 
-  /// Both ends are of one family.
+  /// - Precondition: both addresses have the same address family.
   public init(local: IPAddress, localPort: UInt16, remote: IPAddress, remotePort: UInt16) {
     precondition(
       local.family == remote.family, "a connection between \(local) and \(remote) cannot be")
@@ -20,7 +20,7 @@ public struct Flow: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension Flow: Comparable {
-  /// By the client's port first: of all parts it tells connections of one address apart soonest.
+  /// Compares the remote port first, because it is the field most likely to differ.
   public static func < (a: Self, b: Self) -> Bool {
     if a.remotePort != b.remotePort { return a.remotePort < b.remotePort }
     if a.remote != b.remote { return a.remote < b.remote }

@@ -1,15 +1,15 @@
 /// The address of an Ethernet interface: six bytes, compared as bytes.
 public struct HardwareAddress: Hashable, Comparable, Sendable, CustomStringConvertible {
-  /// Exactly six.
+  /// The six bytes of the MAC address.
   public let bytes: [UInt8]
 
-  /// Nil unless there are six.
+  /// Returns nil unless `bytes` has exactly six elements.
   public init?(bytes: some Sequence<UInt8>) {
     self.bytes = Array(bytes)
     if self.bytes.count != 6 { return nil }
   }
 
-  /// Reads `aa:bb:cc:dd:ee:ff`, capitals too; nil for anything else.
+  /// Parses `aa:bb:cc:dd:ee:ff`, case-insensitively. Returns nil for any other format.
   public init?(_ text: String) {
     let parts = text.split(separator: ":", omittingEmptySubsequences: false)
     guard parts.count == 6, parts.allSatisfy({ $0.utf8.count == 2 }) else { return nil }

@@ -1,17 +1,17 @@
 /// A host and a TCP port, written as `host:port` or `[IPv6]:port`.
 package struct HostPort: Hashable, Sendable, CustomStringConvertible {
-  /// Spellings that only some callers accept.
-  package struct Leniency: OptionSet, Sendable {
+  /// Nonstandard forms that a caller can choose to accept.
+  package struct ParseOptions: OptionSet, Sendable {
     package let rawValue: UInt8
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
     /// An IPv6 address without brackets, as in `::1:7379`. The last colon starts the port.
-    package static let unbracketedIPv6 = Leniency(rawValue: 1)
-    /// Hosts with a slash, a space or other than printable ASCII.
-    package static let anyCharacters = Leniency(rawValue: 2)
+    package static let unbracketedIPv6 = ParseOptions(rawValue: 1)
+    /// Hosts that contain slashes, spaces or characters outside printable ASCII.
+    package static let anyCharacters = ParseOptions(rawValue: 2)
     /// Port 0, for which a listener gets a free port.
-    package static let portZero = Leniency(rawValue: 4)
+    package static let portZero = ParseOptions(rawValue: 4)
   }
 
   /// The part of a text that is missing or invalid.
@@ -28,7 +28,7 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
     self.port = port
   }
 
-  package init(parsing text: some StringProtocol, allowing: Leniency = []) throws(ParseError) {
+  package init(parsing text: some StringProtocol, allowing: ParseOptions = []) throws(ParseError) {
     guard let colon = text.lastIndex(of: ":"),
       let port = UInt16(text[text.index(after: colon)...]), port > 0 || allowing.contains(.portZero)
     else { throw .port }
@@ -43,7 +43,7 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
     self.init(host: String(host), port: port)
   }
 
-  package init?(_ text: some StringProtocol, allowing: Leniency = []) {
+  package init?(_ text: some StringProtocol, allowing: ParseOptions = []) {
     guard let parsed = try? HostPort(parsing: text, allowing: allowing) else { return nil }
     self = parsed
   }

@@ -12,7 +12,7 @@ extension IPAddress: CustomStringConvertible {
     }
   }
 
-  /// The one text of RFC 5952: `10.77.0.100`, `2001:db8::1`, `::ffff:10.0.0.1`.
+  /// The canonical text form (RFC 5952): `10.77.0.100`, `2001:db8::1`, `::ffff:10.0.0.1`.
   public var description: String {
     switch family {
     case .v4: Self.decimal(bytes[...])
@@ -20,7 +20,7 @@ extension IPAddress: CustomStringConvertible {
     }
   }
 
-  // MARK: Reading
+  // MARK: Parsing
 
   private static func dottedDecimal(_ text: ArraySlice<UInt8>) -> [UInt8]? {
     let parts = text.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
@@ -47,7 +47,7 @@ extension IPAddress: CustomStringConvertible {
       let groups = groups(text, endsAddress: true)
       return groups?.count == 16 ? groups : nil
     }
-    // What follows the gap has no second one, because a group is never empty.
+    // A second `::` is rejected, because empty groups fail to parse.
     guard
       let head = groups(text[..<gap], endsAddress: false),
       let tail = groups(text[(gap + 2)...], endsAddress: true), head.count + tail.count <= 14
@@ -55,15 +55,15 @@ extension IPAddress: CustomStringConvertible {
     return head + [UInt8](repeating: 0, count: 16 - head.count - tail.count) + tail
   }
 
-  /// The bytes of `a:b:c`, where only the last of all groups may be dotted decimal.
+  /// Parses colon-separated groups. Only the last group of the address may be dotted decimal.
   private static func groups(_ text: ArraySlice<UInt8>, endsAddress: Bool) -> [UInt8]? {
     if text.isEmpty { return [] }
     let parts = text.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
     guard parts.count <= 8 else { return nil }
     var bytes: [UInt8] = []
     for (index, part) in parts.enumerated() {
-      if index == parts.count - 1, endsAddress, let four = dottedDecimal(part) {
-        bytes += four
+      if index == parts.count - 1, endsAddress, let ipv4Bytes = dottedDecimal(part) {
+        bytes += ipv4Bytes
         continue
       }
       guard let group = group(part) else { return nil }
@@ -86,27 +86,27 @@ extension IPAddress: CustomStringConvertible {
     return value
   }
 
-  // MARK: Writing
+  // MARK: Formatting
 
   private static func decimal(_ bytes: ArraySlice<UInt8>) -> String {
     bytes.map { String($0) }.joined(separator: ".")
   }
 
   private static func canonical(_ bytes: [UInt8]) -> String {
-    // §5: the dotted form where the prefix says that an IPv4 address is inside.
+    // RFC 5952 §5: IPv4-mapped addresses end in dotted decimal.
     if bytes[..<10].allSatisfy({ $0 == 0 }), bytes[10] == 0xff, bytes[11] == 0xff {
       return "::ffff:" + decimal(bytes[12...])
     }
     let groups = stride(from: 0, to: 16, by: 2).map {
       UInt16(bytes[$0]) << 8 | UInt16(bytes[$0 + 1])
     }
-    let words = groups.map { String($0, radix: 16) }
-    guard let gap = longestGap(groups) else { return words.joined(separator: ":") }
-    return words[..<gap.lowerBound].joined(separator: ":") + "::"
-      + words[gap.upperBound...].joined(separator: ":")
+    let hexGroups = groups.map { String($0, radix: 16) }
+    guard let gap = longestGap(groups) else { return hexGroups.joined(separator: ":") }
+    return hexGroups[..<gap.lowerBound].joined(separator: ":") + "::"
+      + hexGroups[gap.upperBound...].joined(separator: ":")
   }
 
-  /// §4.2: the longest run of at least two zero groups; of equal ones the first.
+  /// The longest run of at least two zero groups; the first wins a tie (RFC 5952 §4.2).
   private static func longestGap(_ groups: [UInt16]) -> Range<Int>? {
     var longest: Range<Int>?
     var start = 0

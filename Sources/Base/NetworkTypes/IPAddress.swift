@@ -2,12 +2,12 @@
 ///
 /// IPv4-mapped IPv6 addresses (`::ffff:10.0.0.1`) stay IPv6; there are no zones (`%eth0`).
 public struct IPAddress: Hashable, Comparable, Sendable {
-  /// Which of the two, by its version number.
+  /// The address family. The raw value is the IP version.
   public enum Family: UInt8, Hashable, Comparable, Sendable {
     case v4 = 4
     case v6 = 6
 
-    /// 4 or 16.
+    /// The address length in bytes: 4 or 16.
     public var byteCount: Int {
       switch self {
       case .v4: 4
@@ -19,10 +19,10 @@ public struct IPAddress: Hashable, Comparable, Sendable {
   }
 
   public let family: Family
-  /// Four or sixteen, in network order.
+  /// The 4 or 16 address bytes, in network order.
   public let bytes: [UInt8]
 
-  /// Nil unless there are four or sixteen.
+  /// Returns nil unless `bytes` has 4 or 16 elements.
   public init?(bytes: some Sequence<UInt8>) {
     let bytes = Array(bytes)
     switch bytes.count {
@@ -37,7 +37,7 @@ public struct IPAddress: Hashable, Comparable, Sendable {
     self.bytes = bytes
   }
 
-  /// `0.0.0.0` or `::`, which stands for no address.
+  /// The unspecified address: `0.0.0.0` or `::`.
   public static func unspecified(_ family: Family) -> IPAddress {
     IPAddress(family, [UInt8](repeating: 0, count: family.byteCount))
   }
@@ -60,7 +60,7 @@ public struct IPAddress: Hashable, Comparable, Sendable {
     }
   }
 
-  /// 169.254.0.0/16 (RFC 3927) or fe80::/10 (RFC 4291 §2.5.6): means nothing beyond one link.
+  /// Whether the address is in 169.254.0.0/16 (RFC 3927) or fe80::/10 (RFC 4291 §2.5.6).
   public var isLinkLocal: Bool {
     switch family {
     case .v4: bytes[0] == 169 && bytes[1] == 254

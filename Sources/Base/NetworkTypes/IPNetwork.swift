@@ -1,7 +1,7 @@
-/// The addresses that begin with the same bits, as `10.77.0.0/24`.
+/// A CIDR block, such as `10.77.0.0/24`.
 public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
   public let address: IPAddress
-  /// How many bits its addresses share.
+  /// The prefix length in bits.
   public let length: Int
 
   /// Nil when the prefix is longer than an address.
@@ -11,7 +11,7 @@ public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
     self.length = length
   }
 
-  /// Reads `10.77.0.0/24`; an address alone is a network of one.
+  /// Parses CIDR notation such as `10.77.0.0/24`. A bare address is treated as /32 or /128.
   public init?(_ text: String) {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
     guard let address = parts.first.flatMap({ IPAddress(String($0)) }), parts.count <= 2 else {

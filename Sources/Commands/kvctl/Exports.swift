@@ -1,2 +1,2 @@
-// Nearly every file of kvctl throws `CommandFailure` or formats `Figures`.
+// Re-exported because nearly every file of kvctl uses `CommandFailure` or `NumberFormat`.
 @_exported public import AdminSupport

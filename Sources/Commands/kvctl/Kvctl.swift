@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import CBuildInfo
 internal import Glibc
 
-/// The command line of a Quoin cluster.
+/// The command-line client and admin tool for Quoin clusters.
 @main
 struct Kvctl: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -44,7 +44,7 @@ struct Kvctl: AsyncParsableCommand {
       CommandGroup(
         name: "Virtual IP",
         subcommands: [
-          VipCommand.self, AddressCommand.self, BalancerCommand.self, EndpointsCommand.self,
+          VIPCommand.self, AddressCommand.self, BalancerCommand.self, EndpointsCommand.self,
         ]),
       CommandGroup(
         name: "Authentication",
@@ -65,7 +65,7 @@ struct Kvctl: AsyncParsableCommand {
     ])
 
   static func main() async {
-    // A reader that went away (kvctl ls | head) is seen as EPIPE where it is written to.
+    // Handle a closed pipe (`kvctl ls | head`) as EPIPE at the write, rather than as a signal.
     signal(SIGPIPE, SIG_IGN)
     do {
       var command = try parsed(Array(CommandLine.arguments.dropFirst()))
@@ -75,12 +75,12 @@ struct Kvctl: AsyncParsableCommand {
         try command.run()
       }
     } catch {
-      Departure.leave(error)
+      ExitHandler.terminate(error)
     }
   }
 
-  /// The command that the arguments, without the program's name, ask for.
+  /// Parses the arguments, excluding the program name, into a command.
   static func parsed(_ arguments: [String]) throws -> any ParsableCommand {
-    try parseAsRoot(ValueWords.ordered(LeadingOptions.moved(arguments)))
+    try parseAsRoot(PutArgumentSanitizer.ordered(LeadingOptions.moved(arguments)))
   }
 }

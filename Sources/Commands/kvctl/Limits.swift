@@ -1,6 +1,6 @@
-/// What kvctl reads or keeps at most.
+/// kvctl's input size limits.
 enum Limits {
-  /// Bytes of a value or a transaction read from a file: what one entry of the log can hold
-  /// (EntryFormat.payloadLimit); the server's own, lower limits answer for themselves.
+  /// Maximum bytes of a value or transaction read from a file: the capacity of one log entry
+  /// (`EntryFormat.payloadLimit`). The server enforces its own lower limits.
   static let inputBytes = 16 << 20
 }

@@ -8,20 +8,20 @@ import NodeConfig
 import QuoinServer
 import UnixSignals
 
-/// `kvnode`: one node of a cluster. Exits 0 after a clean stop, 2 when its configuration is
-/// unusable, 1 when it cannot start or go on; the last line on standard error says why and what to
-/// do.
+/// `kvnode`: runs one node of a cluster. Exits with 0 after a clean stop, 2 for an invalid
+/// configuration, and 1 if it cannot start or continue. The last line on standard error gives the
+/// cause and the next step.
 @main
 enum KVNode {
-  // The event loop logs, and must not wait for whoever reads.
-  private static let lines = LineWriter(program: "kvnode")
+  // Logging must not block the event loop when the log's reader is slow.
+  private static let lines = BackgroundLogWriter(program: "kvnode")
   private static let checkFlag = "--check-config"
 
   static func main() async {
-    // A peer or client that hangs up must cost a write, not the process.
+    // A write to a closed connection must fail rather than kill the process.
     signal(SIGPIPE, SIG_IGN)
     process_ignore_reload_signals()
-    ProcessFacts.begin()
+    ProcessMetadata.recordStartTime()
     if CommandLine.arguments.dropFirst().first == "join" { join() }
     if CommandLine.arguments.contains(where: { $0 == "--help" || $0 == "-h" }) {
       return print(usage)
@@ -30,45 +30,47 @@ enum KVNode {
       return print("kvnode " + String(cString: build_version()))
     }
     var configuration: NodeConfiguration
-    do throws(ConfigurationFault) {
+    do throws(ConfigurationError) {
       configuration = try NodeConfiguration.load(
         CommandLine.arguments.filter { $0 != checkFlag },
         environment: ProcessInfo.processInfo.environment)
     } catch {
-      end(2, "kvnode: \(error)")
+      terminate(2, "kvnode: \(error)")
     }
     if CommandLine.arguments.contains(checkFlag) {
       do {
         try ProcessUser.impersonate(configuration)
         try configuration.check()
       } catch {
-        end(2, "kvnode: \(error)")
+        terminate(2, "kvnode: \(error)")
       }
       return print("the configuration is valid")
     }
     configuration.version = String(cString: build_version())
     configuration.processMetrics = Heap.write
     do {
-      try ProcessUser.settle(configuration) { warning in
+      try ProcessUser.dropPrivileges(configuration) { warning in
         // Unbuffered, because the process is about to be replaced.
         let line = Array("kvnode: \(warning)\n".utf8)
         _ = write(STDERR_FILENO, line, line.count)
       }
-      OpenFiles.raiseLimit()
+      FileDescriptorLimit.raiseLimit()
       try await run(configuration)
     } catch {
-      end(1, "kvnode: \(error)")
+      terminate(1, "kvnode: \(error)")
     }
     lines.finish()
   }
 
-  /// The command line's program knows how: it talks to the cluster, and starts this one.
+  /// Replaces this process with `kvctl member join`, which joins the cluster and then starts
+  /// kvnode.
   private static func join() -> Never {
-    let words = ["kvctl", "member"] + CommandLine.arguments.dropFirst()
-    let arguments = words.map { strdup($0) } + [nil]
-    if let beside = Executable.neighbour("kvctl") { execv(beside, arguments) }
+    let command = ["kvctl", "member"] + CommandLine.arguments.dropFirst()
+    let arguments = command.map { strdup($0) } + [nil]
+    if let sibling = Executable.sibling("kvctl") { execv(sibling, arguments) }
     execvp("kvctl", arguments)
-    end(1, "kvnode: join requires kvctl, which was not found in kvnode's directory or in PATH")
+    terminate(
+      1, "kvnode: join requires kvctl, which was not found in kvnode's directory or in PATH")
   }
 
   private static func run(_ configuration: NodeConfiguration) async throws {
@@ -89,7 +91,7 @@ enum KVNode {
     try await server.waitUntilStopped()
   }
 
-  private static func end(_ code: Int32, _ reason: String) -> Never {
+  private static func terminate(_ code: Int32, _ reason: String) -> Never {
     lines.finish(reason)
     exit(code)
   }

@@ -4,18 +4,19 @@ import NetworkTypes
 
 /// The command line.
 struct Flags: Equatable {
-  enum Task: Equatable {
+  enum Mode: Equatable {
     case serve(socket: String, user: uid_t, networks: [IPNetwork])
-    /// Remove what earlier guards left of these addresses, or of all when none is named, and end.
+    /// Remove the listed addresses, or all if none is listed, that earlier guards left behind, then
+    /// exit.
     case clean([IPAddress])
     /// Run this systemd unit under the lease of the kvnode on standard input.
     case hold(String)
     case help, version
   }
 
-  let task: Task
-  /// `--negative-control`: no gate, no end of the address, no question before it is taken. No usage
-  /// tells of it: it breaks the promise of this program, so that tests see whether they notice.
+  let mode: Mode
+  /// The undocumented `--negative-control` disables fencing, address expiry and conflict probes, to
+  /// verify that tests detect the resulting violations.
   let isNegativeControl: Bool
 
   static let usage = """
@@ -35,7 +36,7 @@ struct Flags: Equatable {
                        it on addresses that a running vipguard holds.
     """
 
-  init(_ arguments: [String]) throws(SystemFault) {
+  init(_ arguments: [String]) throws(SystemError) {
     var socket: String?
     var user: uid_t?
     var networks: [IPNetwork] = []
@@ -43,53 +44,54 @@ struct Flags: Equatable {
     var addresses: [IPAddress] = []
     isNegativeControl = arguments.contains("--negative-control")
     var rest = arguments.dropFirst().filter { $0 != "--negative-control" }[...]
-    while let word = rest.popFirst() {
-      switch word {
+    while let argument = rest.popFirst() {
+      switch argument {
       case "--help", "-h":
-        task = .help
+        mode = .help
         return
       case "--version":
-        task = .version
+        mode = .version
         return
       case "--hold":
-        task = .hold(try Self.value(of: word, in: &rest))
+        mode = .hold(try Self.value(of: argument, in: &rest))
         return
       case "--clean": wantsClean = true
-      case "--socket": socket = try Self.value(of: word, in: &rest)
+      case "--socket": socket = try Self.value(of: argument, in: &rest)
       case "--uid":
-        let text = try Self.value(of: word, in: &rest)
+        let text = try Self.value(of: argument, in: &rest)
         guard let number = Self.user(text) else {
-          throw SystemFault(sentence: "--uid \(text): no such user, see getent passwd")
+          throw SystemError(message: "--uid \(text): no such user, see getent passwd")
         }
         user = number
-      case "--networks": networks = try Self.networks(try Self.value(of: word, in: &rest))
-      case _ where wantsClean && IPAddress(word) != nil:
-        IPAddress(word).map { addresses.append($0) }
-      case _: throw SystemFault(sentence: "unknown option \(word); see --help")
+      case "--networks": networks = try Self.networks(try Self.value(of: argument, in: &rest))
+      case _ where wantsClean && IPAddress(argument) != nil:
+        IPAddress(argument).map { addresses.append($0) }
+      case _: throw SystemError(message: "unknown option \(argument); see --help")
       }
     }
     if wantsClean {
       guard socket == nil, user == nil else {
-        throw SystemFault(sentence: "--clean takes only addresses, and no other option")
+        throw SystemError(message: "--clean takes only addresses, and no other option")
       }
-      task = .clean(addresses)
+      mode = .clean(addresses)
       return
     }
-    guard let socket else { throw SystemFault(sentence: "--socket PATH is required; see --help") }
-    task = .serve(socket: socket, user: user ?? 0, networks: networks)
+    guard let socket else { throw SystemError(message: "--socket PATH is required; see --help") }
+    mode = .serve(socket: socket, user: user ?? 0, networks: networks)
   }
 
-  /// A number, or a name that has one. The largest stands for nobody in chown(2).
+  /// Parses a user ID or name. `uid_t.max` is rejected because chown(2) reserves it.
   private static func user(_ text: String) -> uid_t? {
     if let number = uid_t(text) { return number < uid_t.max ? number : nil }
     return getpwnam(text)?.pointee.pw_uid
   }
 
-  private static func networks(_ text: String) throws(SystemFault) -> [IPNetwork] {
+  private static func networks(_ text: String) throws(SystemError) -> [IPNetwork] {
     var networks: [IPNetwork] = []
-    for word in text.split(separator: ",", omittingEmptySubsequences: false) {
-      guard let network = IPNetwork(String(word)) else {
-        throw SystemFault(sentence: "--networks: \"\(word)\" is not a network such as 10.77.0.0/24")
+    for argument in text.split(separator: ",", omittingEmptySubsequences: false) {
+      guard let network = IPNetwork(String(argument)) else {
+        throw SystemError(
+          message: "--networks: \"\(argument)\" is not a network such as 10.77.0.0/24")
       }
       networks.append(network)
     }
@@ -98,9 +100,9 @@ struct Flags: Equatable {
 
   private static func value(
     of flag: String, in rest: inout ArraySlice<String>
-  ) throws(SystemFault) -> String {
+  ) throws(SystemError) -> String {
     guard let value = rest.popFirst(), !value.isEmpty else {
-      throw SystemFault(sentence: "\(flag) needs a value")
+      throw SystemError(message: "\(flag) needs a value")
     }
     return value
   }

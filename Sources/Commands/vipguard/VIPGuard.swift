@@ -2,31 +2,31 @@ import AddressGuard
 import CBuildInfo
 import Glibc
 
-/// `vipguard`: holds the virtual IP for a kvnode, and lets it go when that falls silent. Exits 0
-/// after a clean stop, 2 when its command line is unusable, 1 when it cannot start or go on; what
-/// it held then ends by the kernel's own deadlines.
+/// `vipguard` holds virtual IPs for a kvnode and releases them if it stops renewing. Exits 0 after
+/// a clean stop, 2 on a usage error, and 1 on any other failure, in which case the kernel expires
+/// the addresses.
 @main
 enum VIPGuard {
   static func main() {
     let flags: Flags
-    do throws(SystemFault) {
+    do throws(SystemError) {
       flags = try Flags(CommandLine.arguments)
     } catch {
-      Voice.end(2, "\(error)")
+      GuardLog.terminate(2, "\(error)")
     }
     do {
-      switch flags.task {
+      switch flags.mode {
       case .help: print(Flags.usage)
       case .version: print("vipguard " + String(cString: build_version()))
-      case .hold(let unit): try UnitHolder(unit).run()
+      case .hold(let unit): try ManagedUnitSupervisor(unit).run()
       case .clean(let addresses): try GuardService.clean(addresses)
       case .serve(let socket, let user, let networks):
         try GuardService.serve(
-          at: socket, user: user, networks: networks, isHonest: !flags.isNegativeControl)
+          at: socket, user: user, networks: networks, enforcesLeases: !flags.isNegativeControl)
       }
     } catch {
-      Voice.end(1, "\(error)")
+      GuardLog.terminate(1, "\(error)")
     }
-    Voice.finish()
+    GuardLog.finish()
   }
 }

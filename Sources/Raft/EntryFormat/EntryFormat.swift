@@ -35,7 +35,7 @@ public enum EntryFormat {
     }
   }
 
-  // These payloads are rare and have many parts, so the encoder itself says how long they are.
+  // These payloads are rare and complex, so they are measured by encoding them.
   private static func encodedSize(of entry: Entry) -> Int {
     var writer = ByteWriter()
     write(entry, to: &writer)
@@ -60,8 +60,8 @@ public enum EntryFormat {
     }
   }
 
-  // Every entry passes here once for the log and once for each peer: one append for its whole
-  // header, not one for each field.
+  // Hot path: runs once for the log and once per peer, so the header is written with a single
+  // append.
   private static func write(
     _ entry: Entry, _ kind: Kind, _ payload: Bytes, to writer: inout ByteWriter
   ) {
@@ -80,7 +80,7 @@ public enum EntryFormat {
   }
 
   /// Reads one entry; its payload shares the reader's buffer.
-  public static func read(from reader: inout ByteReader) throws(DecodingFault) -> Entry {
+  public static func read(from reader: inout ByteReader) throws(BinaryDecodingError) -> Entry {
     let term = Term(try reader.readUInt64())
     let index = LogIndex(try reader.readUInt64())
     let time = LogTime(milliseconds: try reader.readUInt64())
@@ -94,7 +94,7 @@ public enum EntryFormat {
       payload: try payload(kind, bytes))
   }
 
-  private static func payload(_ kind: Kind, _ bytes: Bytes) throws(DecodingFault) -> Payload {
+  private static func payload(_ kind: Kind, _ bytes: Bytes) throws(BinaryDecodingError) -> Payload {
     switch kind {
     case .command: return .command(bytes)
     case .termStart: return .termStart(claim: bytes)
@@ -104,7 +104,7 @@ public enum EntryFormat {
       return .snapshotMark
     case .level:
       var reader = ByteReader(bytes)
-      let level = Level(try reader.readUInt8())
+      let level = FeatureLevel(try reader.readUInt8())
       try reader.finish()
       return .level(level)
     case .membership: return .membership(try MembershipFormat.decode(bytes))

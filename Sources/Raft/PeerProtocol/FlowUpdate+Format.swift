@@ -2,10 +2,11 @@ internal import BinaryCodec
 internal import NetworkTypes
 internal import RaftTypes
 
-// All connections go to few addresses: these stand once, and an IPv4 connection takes 8 bytes.
+// Connections share a few local endpoints, which are encoded once. Each IPv4 connection then takes
+// 8 bytes.
 extension FlowUpdate {
-  /// An end of connections at the holder.
-  private struct Place: Hashable {
+  /// The address and port of a connection on the virtual IP holder's side.
+  private struct LocalEndpoint: Hashable {
     let address: IPAddress
     let port: UInt16
 
@@ -20,73 +21,75 @@ extension FlowUpdate {
     }
   }
 
-  /// In the order in which flows name them.
-  private var places: [Place] {
-    var places: [Place] = []
-    for flow in opened + closed where !places.contains(Place(flow)) { places.append(Place(flow)) }
-    return places
+  /// The distinct local endpoints, in order of first use.
+  private var endpoints: [LocalEndpoint] {
+    var endpoints: [LocalEndpoint] = []
+    for flow in opened + closed where !endpoints.contains(LocalEndpoint(flow)) {
+      endpoints.append(LocalEndpoint(flow))
+    }
+    return endpoints
   }
 
   /// Bytes of the encoded form.
   var size: Int {
     let head = 8 + 8 + 1 + 4 + 4 + 4
-    let ofPlaces = places.reduce(0) { $0 + 1 + $1.address.bytes.count + 2 }
-    return (opened + closed).reduce(head + ofPlaces) { $0 + 2 + $1.remote.bytes.count + 2 }
+    let endpointsSize = endpoints.reduce(0) { $0 + 1 + $1.address.bytes.count + 2 }
+    return (opened + closed).reduce(head + endpointsSize) { $0 + 2 + $1.remote.bytes.count + 2 }
   }
 
   func write(to writer: inout ByteWriter) {
-    let places = places
+    let endpoints = endpoints
     writer.write(term.number)
     writer.write(sequence)
-    writer.write(isWhole)
-    writer.write(UInt32(places.count))
-    for place in places {
-      writer.write(UInt8(place.address.bytes.count))
-      writer.write(raw: place.address.bytes)
-      writer.write(place.port)
+    writer.write(isFullUpdate)
+    writer.write(UInt32(endpoints.count))
+    for endpoint in endpoints {
+      writer.write(UInt8(endpoint.address.bytes.count))
+      writer.write(raw: endpoint.address.bytes)
+      writer.write(endpoint.port)
     }
     for flows in [opened, closed] {
       writer.write(UInt32(flows.count))
       for flow in flows {
-        writer.write(UInt16(places.firstIndex(of: Place(flow)) ?? 0))
+        writer.write(UInt16(endpoints.firstIndex(of: LocalEndpoint(flow)) ?? 0))
         writer.write(raw: flow.remote.bytes)
         writer.write(flow.remotePort)
       }
     }
   }
 
-  init(from reader: inout ByteReader) throws(DecodingFault) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let term = Term(try reader.readNumber())
     let sequence = try reader.readNumber()
-    let isWhole = try reader.readBool()
-    var places: [Place] = []
+    let isFullUpdate = try reader.readBool()
+    var endpoints: [LocalEndpoint] = []
     for _ in 0..<(try reader.readCount(limit: Limits.flows)) {
       let length = Int(try reader.readUInt8())
       guard length == 4 || length == 16 else {
         throw .unknown("address of length", value: UInt64(length))
       }
       let address = try reader.readAddress(length)
-      places.append(Place(address: address, port: try reader.readUInt16()))
+      endpoints.append(LocalEndpoint(address: address, port: try reader.readUInt16()))
     }
-    let opened = try Self.readFlows(at: places, most: Limits.flows, from: &reader)
+    let opened = try Self.readFlows(at: endpoints, maxCount: Limits.flows, from: &reader)
     let closed = try Self.readFlows(
-      at: places, most: isWhole ? 0 : Limits.flows - opened.count, from: &reader)
+      at: endpoints, maxCount: isFullUpdate ? 0 : Limits.flows - opened.count, from: &reader)
     self.init(
-      term: term, sequence: sequence, isWhole: isWhole, opened: opened, closed: closed)
+      term: term, sequence: sequence, isFullUpdate: isFullUpdate, opened: opened, closed: closed)
   }
 
   private static func readFlows(
-    at places: [Place], most: Int, from reader: inout ByteReader
-  ) throws(DecodingFault) -> [Flow] {
+    at endpoints: [LocalEndpoint], maxCount: Int, from reader: inout ByteReader
+  ) throws(BinaryDecodingError) -> [Flow] {
     var flows: [Flow] = []
-    for _ in 0..<(try reader.readCount(limit: most)) {
+    for _ in 0..<(try reader.readCount(limit: maxCount)) {
       let index = Int(try reader.readUInt16())
-      guard index < places.count else { throw .unknown("place", value: UInt64(index)) }
-      let place = places[index]
-      let remote = try reader.readAddress(place.address.bytes.count)
+      guard index < endpoints.count else { throw .unknown("place", value: UInt64(index)) }
+      let endpoint = endpoints[index]
+      let remote = try reader.readAddress(endpoint.address.bytes.count)
       flows.append(
         Flow(
-          local: place.address, localPort: place.port, remote: remote,
+          local: endpoint.address, localPort: endpoint.port, remote: remote,
           remotePort: try reader.readUInt16()))
     }
     return flows
@@ -94,7 +97,7 @@ extension FlowUpdate {
 }
 
 extension ByteReader {
-  fileprivate mutating func readAddress(_ length: Int) throws(DecodingFault) -> IPAddress {
+  fileprivate mutating func readAddress(_ length: Int) throws(BinaryDecodingError) -> IPAddress {
     guard let address = IPAddress(bytes: try readRaw(length)) else {
       throw .unknown("address of length", value: UInt64(length))
     }

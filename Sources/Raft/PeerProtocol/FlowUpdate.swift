@@ -1,33 +1,35 @@
 package import NetworkTypes
 package import RaftTypes
 
-/// What the holder of the virtual IP tells of its connections, so that its successor can tell their
-/// clients that it is gone.
+/// The virtual IP holder's open TCP connections, shared so that its successor can notify the
+/// clients after a failover.
 ///
-/// These are hints. If a receiver does not know a connection, its client waits as long as it would
-/// have anyway; if the connection has ended, the client's host answers one stray packet. So nothing
-/// is acknowledged, and lost updates are made good by the next whole one.
+/// Updates are only hints. A missing connection leaves its client to time out as usual, and a stale
+/// one costs one stray packet. They are therefore not acknowledged; the next full update makes up
+/// for lost ones.
 package struct FlowUpdate: Hashable, Sendable {
-  /// In which the sender holds the address.
+  /// The term in which the sender holds the virtual IP.
   package let term: Term
-  /// Grows with every update of a term; an older one says nothing that a newer one did not correct.
+  /// Increases with every update in a term, so that stale updates can be ignored.
   package let sequence: UInt64
-  /// Whether what was told before is void. A whole that does not fit goes on in the next updates.
-  package let isWhole: Bool
+  /// Whether this update replaces all earlier ones. A list that does not fit continues in
+  /// incremental updates.
+  package let isFullUpdate: Bool
   package let opened: [Flow]
-  /// None in a whole update.
+  /// Empty in a full update.
   package let closed: [Flow]
 
-  /// - Precondition: at most `Limits.flows` together; a whole update closes none.
+  /// - Precondition: There are at most `Limits.flows` flows in total, and `closed` is empty in a
+  ///   full update.
   package init(
-    term: Term, sequence: UInt64, isWhole: Bool, opened: [Flow], closed: [Flow] = []
+    term: Term, sequence: UInt64, isFullUpdate: Bool, opened: [Flow], closed: [Flow] = []
   ) {
     let count = opened.count + closed.count
     precondition(count <= Limits.flows, "FlowUpdate: \(count) flows at once")
-    precondition(!isWhole || closed.isEmpty, "FlowUpdate: a whole one closes \(closed.count)")
+    precondition(!isFullUpdate || closed.isEmpty, "FlowUpdate: a whole one closes \(closed.count)")
     self.term = term
     self.sequence = sequence
-    self.isWhole = isWhole
+    self.isFullUpdate = isFullUpdate
     self.opened = opened
     self.closed = closed
   }

@@ -1,57 +1,57 @@
 package import BinaryCodec
 
-/// Cuts a stream of bytes into frames, whatever pieces they arrive in.
+/// Splits a byte stream into frames, regardless of chunk boundaries.
 ///
-/// Every byte is copied once, from the piece into a block that all frames of the piece share, and
-/// the bytes of a frame that was not whole yet once more. Never holds more than one unfinished
-/// frame and one piece. After a fault the stream has no frame borders: every later call repeats it.
+/// Each byte is copied once into a buffer shared by the chunk's frames; bytes of an incomplete
+/// frame are copied once more. At most one incomplete frame and one chunk are buffered. After an
+/// error the frame boundaries are lost, so every later call throws the same error.
 package struct FrameDecoder: Sendable {
   /// Longest body accepted from now on, in bytes; small until the handshake is over.
   package var limit: Int
   private var pending: [UInt8] = []
   private var position = 0
-  private var fault: PeerFault?
+  private var failure: PeerError?
 
   package init(limit: Int) { self.limit = limit }
 
   /// Bytes fed and not yet given out as frames.
   package var pendingBytes: Int { pending.count - position }
 
-  /// Takes the next piece of the stream.
-  package mutating func feed(_ piece: UnsafeRawBufferPointer) {
-    guard fault == nil else { return }
+  /// Appends the next chunk of the stream.
+  package mutating func feed(_ chunk: UnsafeRawBufferPointer) {
+    guard failure == nil else { return }
     if position == pending.count {
       // Frames may still share the old block; a new one of exactly this size pins no more than they
       // need.
-      pending = [UInt8](piece)
+      pending = [UInt8](chunk)
       position = 0
       return
     }
-    if position > 0 || pending.capacity < pending.count + piece.count {
+    if position > 0 || pending.capacity < pending.count + chunk.count {
       var block: [UInt8] = []
-      block.reserveCapacity(max(pendingBytes + piece.count, announcedSize))
+      block.reserveCapacity(max(pendingBytes + chunk.count, announcedSize))
       block.append(contentsOf: pending[position...])
       pending = block
       position = 0
     }
-    pending.append(contentsOf: piece)
+    pending.append(contentsOf: chunk)
   }
 
-  /// Takes the next piece of the stream.
-  package mutating func feed(_ piece: Bytes) { piece.withUnsafeBytes { feed($0) } }
+  /// Appends the next chunk of the stream.
+  package mutating func feed(_ chunk: Bytes) { chunk.withUnsafeBytes { feed($0) } }
 
   /// The next whole frame, nil when more bytes are needed.
-  package mutating func next() throws(PeerFault) -> RawFrame? {
-    if let fault { throw fault }
-    do throws(PeerFault) { return try cut() } catch {
-      fault = error
+  package mutating func next() throws(PeerError) -> RawFrame? {
+    if let failure { throw failure }
+    do throws(PeerError) { return try decodeFrame() } catch {
+      failure = error
       pending = []
       position = 0
       throw error
     }
   }
 
-  private mutating func cut() throws(PeerFault) -> RawFrame? {
+  private mutating func decodeFrame() throws(PeerError) -> RawFrame? {
     guard pendingBytes >= FrameFormat.headerSize else { return nil }
     let (header, kind) = try readHeader()
     let start = position + FrameFormat.headerSize
@@ -70,7 +70,7 @@ package struct FrameDecoder: Sendable {
     let bodyChecksum: UInt32
     let checksum: UInt32
 
-    init(_ bytes: Bytes) throws(DecodingFault) {
+    init(_ bytes: Bytes) throws(BinaryDecodingError) {
       var reader = ByteReader(bytes)
       length = Int(try reader.readUInt32())
       version = try reader.readUInt8()
@@ -82,7 +82,7 @@ package struct FrameDecoder: Sendable {
   }
 
   // The checksum comes first: when it fails, no other field means anything.
-  private func readHeader() throws(PeerFault) -> (Header, FrameKind) {
+  private func readHeader() throws(PeerError) -> (Header, FrameKind) {
     let bytes = pending[position..<position + FrameFormat.headerSize]
     guard let header = try? Header(bytes), header.checksum == Checksum.crc32c(bytes.prefix(12))
     else { throw .damagedHeader }
@@ -93,7 +93,7 @@ package struct FrameDecoder: Sendable {
     return (header, kind)
   }
 
-  // Size of the unfinished frame when its header is there and acceptable, so that its block is made
+  // The size of the incomplete frame, if its header is valid, so that its buffer is allocated only
   // once.
   private var announcedSize: Int {
     guard pendingBytes >= FrameFormat.headerSize, let (header, _) = try? readHeader() else {

@@ -2,7 +2,8 @@ package import BinaryCodec
 internal import EntryFormat
 internal import RaftTypes
 
-/// What a frame's body is.
+/// The frame type on the wire. `answer` is the handshake response, `pieceRequest` and `pieceReply`
+/// carry snapshot repair chunks, and `lastWord` is a `SignedReleaseNotice`.
 package enum FrameKind: UInt8, Sendable, CaseIterable {
   case hello = 1
   case answer = 2
@@ -31,7 +32,7 @@ package enum FrameKind: UInt8, Sendable, CaseIterable {
 package enum FrameFormat {
   /// Bytes before the body.
   package static let headerSize = 16
-  /// How frames are cut; the only version so far. What they may say is a matter of levels.
+  /// The framing version. The permitted frame contents depend on the feature level instead.
   package static let version: UInt8 = 1
 
   /// Appends one frame whose body `body` writes.
@@ -61,7 +62,7 @@ package enum FrameFormat {
   }
 }
 
-/// A frame whose checksums held; the body is still to be read.
+/// A frame with verified checksums and an undecoded body.
 package struct RawFrame: Equatable, Sendable {
   package let kind: FrameKind
   package let body: Bytes
@@ -83,13 +84,13 @@ extension PeerFrame {
     case .forwardReply(let call): Self.write(call, .forwardReply, to: &writer)
     case .statusRequest(let call): Self.write(call, .statusRequest, to: &writer)
     case .statusReply(let call): Self.write(call, .statusReply, to: &writer)
-    case .pieceRequest(let request):
+    case .chunkRequest(let request):
       FrameFormat.write(.pieceRequest, to: &writer) { request.write(to: &$0) }
-    case .pieceReply(let piece):
-      FrameFormat.write(.pieceReply, to: &writer) { piece.write(to: &$0) }
+    case .chunkReply(let chunk):
+      FrameFormat.write(.pieceReply, to: &writer) { chunk.write(to: &$0) }
     case .addressReleased(let term):
       FrameFormat.write(.addressReleased, to: &writer) { $0.write(term.number) }
-    case .holdReleased(let number):
+    case .assignmentReleased(let number):
       FrameFormat.write(.holdReleased, to: &writer) { $0.write(number) }
     case .flows(let update): FrameFormat.write(.flows, to: &writer) { update.write(to: &$0) }
     }
@@ -102,8 +103,8 @@ extension PeerFrame {
     }
   }
 
-  /// The frame in `raw`; its bytes share the buffer of `raw`.
-  package init(_ raw: RawFrame) throws(PeerFault) {
+  /// Decodes `raw`, sharing its buffer.
+  package init(_ raw: RawFrame) throws(PeerError) {
     switch raw.kind {
     case .hello, .answer, .lastWord: throw .unexpected(raw.kind)
     case .raft:
@@ -114,14 +115,14 @@ extension PeerFrame {
     case .forwardReply: self = .forwardReply(try Self.call(raw))
     case .statusRequest: self = .statusRequest(try Self.call(raw))
     case .statusReply: self = .statusReply(try Self.call(raw))
-    case .pieceRequest, .pieceReply: self = try Self.piece(raw)
+    case .pieceRequest, .pieceReply: self = try Self.chunk(raw)
     case .addressReleased: self = .addressReleased(try Self.term(raw))
-    case .holdReleased: self = .holdReleased(try Self.term(raw).number)
+    case .holdReleased: self = .assignmentReleased(try Self.term(raw).number)
     case .flows: self = .flows(try Self.update(raw))
     }
   }
 
-  private static func term(_ raw: RawFrame) throws(PeerFault) -> Term {
+  private static func term(_ raw: RawFrame) throws(PeerError) -> Term {
     var reader = ByteReader(raw.body)
     do {
       let term = Term(try reader.readUInt64())
@@ -132,7 +133,7 @@ extension PeerFrame {
     }
   }
 
-  private static func update(_ raw: RawFrame) throws(PeerFault) -> FlowUpdate {
+  private static func update(_ raw: RawFrame) throws(PeerError) -> FlowUpdate {
     var reader = ByteReader(raw.body)
     do {
       let update = try FlowUpdate(from: &reader)
@@ -143,13 +144,13 @@ extension PeerFrame {
     }
   }
 
-  private static func piece(_ raw: RawFrame) throws(PeerFault) -> PeerFrame {
+  private static func chunk(_ raw: RawFrame) throws(PeerError) -> PeerFrame {
     var reader = ByteReader(raw.body)
     do {
       let frame: PeerFrame =
         raw.kind == .pieceRequest
-        ? .pieceRequest(try PieceRequest(from: &reader))
-        : .pieceReply(try SnapshotPiece(from: &reader))
+        ? .chunkRequest(try SnapshotChunkRequest(from: &reader))
+        : .chunkReply(try SnapshotRepairChunk(from: &reader))
       try reader.finish()
       return frame
     } catch {
@@ -157,7 +158,7 @@ extension PeerFrame {
     }
   }
 
-  private static func call(_ raw: RawFrame) throws(PeerFault) -> PeerCall {
+  private static func call(_ raw: RawFrame) throws(PeerError) -> PeerCall {
     var reader = ByteReader(raw.body)
     do {
       let id = try reader.readUInt64()
@@ -173,11 +174,11 @@ extension PeerFrame {
     case .forward(let call), .forwardReply(let call), .statusRequest(let call),
       .statusReply(let call):
       return FrameFormat.headerSize + 8 + call.bytes.count
-    case .addressReleased, .holdReleased: return FrameFormat.headerSize + 8
+    case .addressReleased, .assignmentReleased: return FrameFormat.headerSize + 8
     case .flows(let update): return FrameFormat.headerSize + update.size
-    case .pieceRequest: return FrameFormat.headerSize + PieceRequest.size
-    case .pieceReply(let piece):
-      return FrameFormat.headerSize + PieceRequest.size + piece.bytes.count
+    case .chunkRequest: return FrameFormat.headerSize + SnapshotChunkRequest.size
+    case .chunkReply(let chunk):
+      return FrameFormat.headerSize + SnapshotChunkRequest.size + chunk.bytes.count
     case .raft(let envelope): return FrameFormat.headerSize + MessageFormat.size(of: envelope)
     }
   }

@@ -1,7 +1,7 @@
-/// First in, first out, in one array: taken places are reclaimed when they outnumber the rest, so
-/// that both ends cost O(1) amortised.
+/// An array-backed FIFO queue. Consumed slots are reclaimed once they outnumber the rest, so both
+/// operations take amortized O(1) time.
 struct FrameQueue: Sendable {
-  /// A frame and its estimated size: an append's is a sum over its entries, taken once.
+  /// A frame and its estimated size, cached because computing it iterates over an append's entries.
   struct Item: Sendable {
     let frame: PeerFrame
     let size: Int

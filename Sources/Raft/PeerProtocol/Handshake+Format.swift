@@ -2,9 +2,8 @@ package import BinaryCodec
 internal import EntryFormat
 internal import RaftTypes
 
-/// The bodies of handshake frames. A later version may append to them and nothing else, therefore
-/// bytes after the last known field are skipped: two builds must understand each other well enough
-/// to refuse politely.
+/// The encoding of handshake frames. Later versions may only append fields, and unknown trailing
+/// bytes are skipped, so that any two builds can at least exchange a rejection.
 extension Handshake {
   /// "QUOINPR" and 1, read as little-endian bytes.
   static let magic: UInt64 = 0x0152_504e_494f_5551
@@ -22,33 +21,33 @@ extension Handshake {
     }
   }
 
-  package static func write(_ answer: Answer, to writer: inout ByteWriter) {
+  package static func write(_ response: Response, to writer: inout ByteWriter) {
     FrameFormat.write(.answer, to: &writer) {
       $0.write(magic)
-      switch answer {
+      switch response {
       case .welcome(let level, let identity):
         $0.write(UInt8(0))
         $0.write(level.number)
         write(identity, to: &$0)
         write(process: identity, to: &$0)
-      case .refused(let refusal): write(refusal, to: &$0)
+      case .refused(let rejection): write(rejection, to: &$0)
       }
     }
   }
 
-  /// - Throws: `.unexpected` for another kind, `.malformed` for a body that is no hello.
-  package static func hello(_ raw: RawFrame) throws(PeerFault) -> Hello {
+  /// - Throws: `.unexpected` for another frame kind, `.malformed` for an invalid body.
+  package static func hello(_ raw: RawFrame) throws(PeerError) -> Hello {
     guard raw.kind == .hello else { throw .unexpected(raw.kind) }
     do { return try readHello(raw.body) } catch { throw .malformed(.hello, error) }
   }
 
-  /// - Throws: `.unexpected` for another kind, `.malformed` for a body that is no answer.
-  package static func answer(_ raw: RawFrame) throws(PeerFault) -> Answer {
+  /// - Throws: `.unexpected` for another frame kind, `.malformed` for an invalid body.
+  package static func response(_ raw: RawFrame) throws(PeerError) -> Response {
     guard raw.kind == .answer else { throw .unexpected(raw.kind) }
-    do { return try readAnswer(raw.body) } catch { throw .malformed(.answer, error) }
+    do { return try readResponse(raw.body) } catch { throw .malformed(.answer, error) }
   }
 
-  private static func readHello(_ body: Bytes) throws(DecodingFault) -> Hello {
+  private static func readHello(_ body: Bytes) throws(BinaryDecodingError) -> Hello {
     var reader = ByteReader(body)
     try readMagic(from: &reader)
     let levels = try readLevels(from: &reader)
@@ -61,19 +60,19 @@ extension Handshake {
     let configuration = LogIndex(try reader.readUInt64())
     let address = try reader.readText(limit: Limits.address)
     return Hello(
-      levels: levels, identity: identity.run(by: try readProcess(from: &reader)),
+      levels: levels, identity: identity.with(processID: try readProcess(from: &reader)),
       expects: expects, channel: channel, configuration: configuration, address: address)
   }
 
-  private static func readAnswer(_ body: Bytes) throws(DecodingFault) -> Answer {
+  private static func readResponse(_ body: Bytes) throws(BinaryDecodingError) -> Response {
     var reader = ByteReader(body)
     try readMagic(from: &reader)
     let code = try reader.readUInt8()
     switch code {
     case 0:
-      let level = Level(try reader.readUInt8())
+      let level = FeatureLevel(try reader.readUInt8())
       let identity = try readIdentity(from: &reader)
-      return .welcome(level, identity.run(by: try readProcess(from: &reader)))
+      return .welcome(level, identity.with(processID: try readProcess(from: &reader)))
     case 1: return .refused(.otherCluster(try MembershipFormat.readCluster(from: &reader)))
     case 2: return .refused(.otherEpoch(try MembershipFormat.readCluster(from: &reader)))
     case 3: return .refused(.wrongNode(NodeID(try reader.readUInt64())))
@@ -85,8 +84,8 @@ extension Handshake {
     }
   }
 
-  private static func write(_ refusal: Refusal, to writer: inout ByteWriter) {
-    switch refusal {
+  private static func write(_ rejection: Rejection, to writer: inout ByteWriter) {
+    switch rejection {
     case .otherCluster(let cluster):
       writer.write(UInt8(1))
       MembershipFormat.write(cluster, to: &writer)
@@ -119,9 +118,9 @@ extension Handshake {
 
   private static func readIdentity(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> Identity {
+  ) throws(BinaryDecodingError) -> Identity {
     let cluster: ClusterID? = try reader.readOptional {
-      (inner: inout ByteReader) throws(DecodingFault) in
+      (inner: inout ByteReader) throws(BinaryDecodingError) in
       try MembershipFormat.readCluster(from: &inner)
     }
     return Identity(
@@ -129,30 +128,33 @@ extension Handshake {
       incarnation: DiskIncarnation(try reader.readUInt64()))
   }
 
-  // Behind everything that release 67a7e5d knows, which skips it and sends none.
+  // Written last for compatibility with release 67a7e5d, which skips this field and does not send
+  // it.
   private static func write(process identity: Identity, to writer: inout ByteWriter) {
     if let process = identity.process { writer.write(process) }
   }
 
-  private static func readProcess(from reader: inout ByteReader) throws(DecodingFault) -> UInt64? {
+  private static func readProcess(from reader: inout ByteReader) throws(BinaryDecodingError)
+    -> UInt64?
+  {
     reader.remaining == 0 ? nil : try reader.readUInt64()
   }
 
-  private static func write(_ levels: ClosedRange<Level>, to writer: inout ByteWriter) {
+  private static func write(_ levels: ClosedRange<FeatureLevel>, to writer: inout ByteWriter) {
     writer.write(levels.lowerBound.number)
     writer.write(levels.upperBound.number)
   }
 
   private static func readLevels(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> ClosedRange<Level> {
-    let low = Level(try reader.readUInt8())
-    let high = Level(try reader.readUInt8())
+  ) throws(BinaryDecodingError) -> ClosedRange<FeatureLevel> {
+    let low = FeatureLevel(try reader.readUInt8())
+    let high = FeatureLevel(try reader.readUInt8())
     guard low <= high else { throw .inconsistent("\(low) to \(high)") }
     return low...high
   }
 
-  private static func readMagic(from reader: inout ByteReader) throws(DecodingFault) {
+  private static func readMagic(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let word = try reader.readUInt64()
     guard word == magic else { throw .unknown("magic", value: word) }
   }

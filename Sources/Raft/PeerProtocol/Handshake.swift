@@ -1,20 +1,20 @@
 package import Determinism
 package import RaftTypes
 
-/// The first frame each way on every connection: who dials, who answers, and why not.
+/// The first frame in each direction on a peer connection, which identifies both ends.
 ///
-/// Pure: the sockets ask `judge` and obey. The check guards against mistakes (two clusters on one
-/// network, a copied data directory, a wiped disk), not against an attacker; that is the
-/// transport's matter.
+/// This type does no I/O; the transport calls `validate`. The checks catch operator mistakes (two
+/// clusters on one network, a copied data directory, a wiped disk). Authentication is the
+/// transport's job.
 package enum Handshake {
-  /// Who one end is.
+  /// The identity of one end of a connection.
   package struct Identity: Hashable, Sendable {
-    /// Nil: an empty disk that belongs to no cluster yet and waits to be contacted.
+    /// Nil for a node with an empty disk that is waiting to join a cluster.
     package let cluster: ClusterID?
     package let node: NodeID
     package let incarnation: DiskIncarnation
-    /// Drawn by each process at its start: two that run on copies of one disk differ in nothing
-    /// else. Nil: release 67a7e5d, which says none.
+    /// A random ID per process, which distinguishes nodes running on copies of one disk. Nil from
+    /// release 67a7e5d, which does not send it.
     package let process: UInt64?
 
     package init(
@@ -26,27 +26,27 @@ package enum Handshake {
       self.process = process
     }
 
-    package func run(by process: UInt64?) -> Identity {
+    package func with(processID process: UInt64?) -> Identity {
       Identity(cluster: cluster, node: node, incarnation: incarnation, process: process)
     }
   }
 
-  /// What the dialer says first.
+  /// The dialer's opening message.
   package struct Hello: Hashable, Sendable {
-    /// Levels on which the dialer can work with others.
-    package let levels: ClosedRange<Level>
+    /// The feature levels that the dialer supports.
+    package let levels: ClosedRange<FeatureLevel>
     package let identity: Identity
     /// The node that the dialer means to reach.
     package let expects: NodeID
     package let channel: ChannelKind
     /// The index of the membership that the dialer acts under.
     package let configuration: LogIndex
-    /// `host:port` where that membership says the dialer listens for peers; empty when it says
-    /// nothing. Answers to its messages go there, also from a node whose own membership is older.
+    /// The dialer's peer `host:port` in its membership, or empty if not listed. Lets a node with an
+    /// older membership send replies.
     package let address: String
 
     package init(
-      levels: ClosedRange<Level> = .first ... .newest, identity: Identity, expects: NodeID,
+      levels: ClosedRange<FeatureLevel> = .first ... .newest, identity: Identity, expects: NodeID,
       channel: ChannelKind, configuration: LogIndex, address: String
     ) {
       self.levels = levels
@@ -58,27 +58,26 @@ package enum Handshake {
     }
   }
 
-  /// What the acceptor says back.
-  package enum Answer: Hashable, Sendable {
-    /// The highest level that both understand, and who answers.
-    case welcome(Level, Identity)
-    /// The connection ends here.
-    case refused(Refusal)
+  /// The acceptor's reply to `Hello`.
+  package enum Response: Hashable, Sendable {
+    /// Accepts the connection, with the highest common feature level and the acceptor's identity.
+    case welcome(FeatureLevel, Identity)
+    case refused(Rejection)
   }
 
-  /// What one end knows when it judges the other.
+  /// The local state against which a peer's handshake is validated.
   package struct LocalView: Sendable {
     package let identity: Identity
-    /// The disks that the cluster trusts; empty on an empty disk.
+    /// The registered disk incarnation of each member. Empty before this node joins a cluster.
     package let members: SortedMap<NodeID, DiskIncarnation>
     /// The index of the membership that `members` is from.
     package let configuration: LogIndex
-    /// The cluster's level: who does not understand it can be no help here.
-    package let level: Level
+    /// The cluster's feature level. Peers that do not support it are rejected.
+    package let level: FeatureLevel
 
     package init(
       identity: Identity, members: SortedMap<NodeID, DiskIncarnation>, configuration: LogIndex,
-      level: Level = .first
+      level: FeatureLevel = .first
     ) {
       self.identity = identity
       self.members = members
@@ -86,27 +85,26 @@ package enum Handshake {
       self.level = level
     }
 
-    /// Levels on which this end can work with others.
-    var levels: ClosedRange<Level> { level...max(level, .newest) }
+    /// The feature levels that this node accepts.
+    var levels: ClosedRange<FeatureLevel> { level...max(level, .newest) }
   }
 
-  /// Why a connection is refused. Each is for the operator: nothing but a change of configuration
-  /// helps.
-  package enum Refusal: Error, Hashable, Sendable {
-    /// The refusing end belongs to this cluster.
+  /// The reason a handshake was rejected. Each requires a configuration change to resolve.
+  package enum Rejection: Error, Hashable, Sendable {
+    /// The cluster IDs differ. Carries the rejecting node's cluster ID.
     case otherCluster(ClusterID)
-    /// The refusing end belongs to this epoch of the same cluster.
+    /// The recovery epochs differ. Carries the rejecting node's cluster ID.
     case otherEpoch(ClusterID)
-    /// The refusing end is this node, not the one that was meant.
+    /// The dialer reached this node instead of the intended one.
     case wrongNode(NodeID)
-    /// Another process runs under the refused one's node id: the refusing end itself, or who
-    /// answers at the address that the membership names.
+    /// Another process uses the dialer's node ID: either the acceptor or the peer at that ID's
+    /// configured address.
     case duplicateNode(NodeID)
-    /// The refusing end can work only on these levels.
-    case unknownLevel(ClosedRange<Level>)
-    /// The refusing end knows a membership at least as new, without the refused node.
+    /// There is no common feature level. Carries the rejecting node's range.
+    case unknownLevel(ClosedRange<FeatureLevel>)
+    /// The dialer is missing from a membership at least as recent as its own.
     case unknownMember(NodeID)
-    /// The refusing end trusts this disk under that node id.
+    /// The peer's disk incarnation differs from the registered one, which is given here.
     case replacedDisk(DiskIncarnation)
   }
 }

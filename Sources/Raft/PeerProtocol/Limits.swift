@@ -10,22 +10,20 @@ package enum Limits {
   /// Longest `host:port`, in bytes: a DNS name has at most 253.
   static let address = 300
 
-  /// Longest body of a handshake frame, in bytes: about 70 and an address are used, the rest is for
-  /// later versions. Until a peer is known nobody makes us keep more than this.
+  /// Maximum handshake body in bytes. About 70 bytes plus an address are used; the rest is
+  /// reserved. Bounds the memory that an unidentified peer can consume.
   package static let handshakeBody = 1024
 
-  /// Bytes of a signature under a last word: ECDSA with P-256. The word itself is shorter.
+  /// The size of a release notice's ECDSA P-256 signature. The signed frame is shorter.
   static let signature = 64
 
-  /// No term, index, round, size or span of nanoseconds reaches this (2^62; 2^62 ns are 146 years).
-  /// A peer that sends one is damaged; refused here, so that no arithmetic above this module can
-  /// overflow.
+  /// Exclusive upper bound for decoded terms, indexes, rounds, sizes and durations (2^62 ns is 146
+  /// years). Larger values are rejected so that later arithmetic cannot overflow.
   package static let number: UInt64 = 1 << 62
 
-  /// Prompt frames an outbox holds. A turn of the loop makes a handful for each peer; a thousand
-  /// stand for seconds of a blocked connection, and older ones are worthless by then. Each is below
-  /// 200 bytes.
-  package static let promptFrames = 1024
+  /// Maximum priority frames in an outbox, each under 200 bytes. An event-loop iteration produces a
+  /// few per peer, so this covers seconds of a blocked connection, after which they are stale.
+  package static let priorityFrames = 1024
 
   /// Bytes of bulk Raft frames an outbox holds: the largest frame must fit into an empty outbox.
   package static let bulkBytes = FrameFormat.headerSize + frameBody
@@ -34,9 +32,8 @@ package enum Limits {
   /// each for IPv4, and 20 for IPv6, an update costs a network of 1 Gbit/s at most 0.2 ms.
   package static let flows = 1024
 
-  /// Connections of an address that are shared and remembered, in bytes about 1.5 MiB: four times
-  /// what a node serves at once unless it is told otherwise. Clients beyond them learn of a move by
-  /// their own time limits.
+  /// Maximum tracked connections per address (about 1.5 MiB), four times a node's default
+  /// connection limit. Further clients detect a failover through their own timeouts.
   package static let flowsKept = 16 * flows
 
   /// Bytes and number of calls (forwards, status and their replies) an outbox holds: the largest

@@ -69,9 +69,9 @@ enum MessageFormat {
       writer.write(Code.snapshotReply.rawValue)
       MembershipFormat.write(reply.position, to: &writer)
       writer.write(reply.received)
-    case .timeoutNow(let order):
+    case .timeoutNow(let timeoutNow):
       writer.write(Code.timeoutNow.rawValue)
-      MembershipFormat.write(order.lastLog, to: &writer)
+      MembershipFormat.write(timeoutNow.lastLog, to: &writer)
     case .readIndexRequest(let request):
       writer.write(Code.readIndexRequest.rawValue)
       writer.write(request.ticket)
@@ -95,8 +95,8 @@ enum MessageFormat {
     for position in positions { MembershipFormat.write(position, to: &writer) }
   }
 
-  private static func write(_ mark: StateMark?, to writer: inout ByteWriter) {
-    writer.write(optional: mark) {
+  private static func write(_ checksum: StateChecksum?, to writer: inout ByteWriter) {
+    writer.write(optional: checksum) {
       $0.write($1.index.number)
       $0.write($1.hash)
     }
@@ -142,17 +142,19 @@ enum MessageFormat {
     write(reply.mark, to: &writer)
     writer.write(reply.applied.number)
     writer.write(reply.needsState)
-    // One byte, and nothing behind it where no lease is: a node without lease reads says and
-    // understands what it did before there were any.
-    let isLoyal = reply.loyalty > .zero
-    writer.write((reply.isFit ? Sign.isFit : 0) | (isLoyal ? Sign.isLoyal : 0))
-    if isLoyal { writer.write(reply.loyalty.nanoseconds) }
+    // The duration follows only if there is a vote promise, so the encoding without lease reads
+    // stays compatible with older builds.
+    let hasVotePromise = reply.loyalty > .zero
+    writer.write(
+      (reply.isFit ? HeartbeatFlags.isFit : 0)
+        | (hasVotePromise ? HeartbeatFlags.hasVotePromise : 0))
+    if hasVotePromise { writer.write(reply.loyalty.nanoseconds) }
   }
 
-  /// What the last byte of a heartbeat's answer is made of.
-  enum Sign {
+  /// The flag bits of a heartbeat reply.
+  enum HeartbeatFlags {
     static let isFit: UInt8 = 1
-    static let isLoyal: UInt8 = 2
+    static let hasVotePromise: UInt8 = 2
   }
 
   private static func write(_ chunk: SnapshotChunk, to writer: inout ByteWriter) {

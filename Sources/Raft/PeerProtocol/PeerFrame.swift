@@ -1,37 +1,33 @@
 package import BinaryCodec
 package import RaftTypes
 
-/// What members send each other after the handshake.
+/// A frame exchanged between members after the handshake.
 package enum PeerFrame: Hashable, Sendable {
-  /// A message of the consensus algorithm. May be lost at any time; the algorithm repeats what
-  /// matters.
+  /// A Raft message. It may be dropped, because Raft retransmits as needed.
   case raft(Envelope)
-  /// A client's call that this node passes to the leader. Never dropped in silence and never sent
-  /// twice (pitfall 60).
+  /// A client request forwarded to the leader. Never silently dropped and never sent twice (pitfall
+  /// 60).
   case forward(PeerCall)
-  /// The answer to the forward of the same id.
+  /// The reply to the forwarded request with the same ID.
   case forwardReply(PeerCall)
-  /// "What is your status?"
   case statusRequest(PeerCall)
-  /// The answer to the status request of the same id.
   case statusReply(PeerCall)
-  /// A question for bytes of a snapshot file that is damaged here. May be lost.
-  case pieceRequest(PieceRequest)
-  /// The answer.
-  case pieceReply(SnapshotPiece)
-  /// What the sender held of the virtual IP in this term is over, and no packet of it can leave any
-  /// more. Said by the sender, or by its guard for it when it cannot speak any more.
+  /// Requests part of a snapshot file to repair the sender's corrupt copy. May be dropped.
+  case chunkRequest(SnapshotChunkRequest)
+  case chunkReply(SnapshotRepairChunk)
+  /// The sender has released the virtual IP for this term and can send no more packets from it.
+  /// Sent by the node, or by its guard if the node has failed.
   case addressReleased(Term)
-  /// The sender's hold of a service address is over, and no packet of it can leave any more. Said
-  /// by its guard, when the sender cannot speak any more.
-  case holdReleased(UInt64)
+  /// The sender's assignment of a service address has ended, and it can send no more packets from
+  /// that address. Sent by the guard when its node has failed.
+  case assignmentReleased(UInt64)
   /// The sender's connections through the virtual IP. May be lost.
   case flows(FlowUpdate)
 }
 
-/// A numbered request, or the answer to it; what it says is opaque here.
+/// A request or reply between peers, with an ID and an opaque body.
 package struct PeerCall: Hashable, Sendable {
-  /// Chosen by the asker, never reused by it while it runs.
+  /// Chosen by the requester and unique within its process.
   package let id: UInt64
   package let bytes: Bytes
 
@@ -45,20 +41,20 @@ package struct PeerCall: Hashable, Sendable {
 package enum ChannelKind: UInt8, Sendable, CaseIterable {
   /// Everything but snapshot chunks.
   case messages = 1
-  /// Snapshot chunks and pieces alone, so that no heartbeat ever waits behind one (pitfall 39).
+  /// Snapshot chunks only, so that they never delay a heartbeat (pitfall 39).
   case snapshot = 2
-  /// Silent as long as the node lives: its guard, which outlives it, says the last word there. On a
-  /// connection of its own no half-written frame can stand before that word.
+  /// Idle until the node fails, when its guard sends the release notice. A dedicated connection
+  /// ensures that no partly written frame precedes the notice.
   case guarded = 3
 }
 
 /// How an outbox treats a frame.
 package enum FrameClass: Sendable, CaseIterable {
   /// Small and time-bound Raft messages: heartbeats, votes, every reply.
-  case prompt
-  /// What carries data and need not overtake it: appends with entries, snapshot chunks, flows.
+  case priority
+  /// Data frames that are not urgent: appends with entries, snapshot chunks and flow updates.
   case bulk
-  /// Somebody waits for exactly this frame.
+  /// A request or reply that a caller is waiting for. It is not retransmitted.
   case call
 }
 
@@ -68,9 +64,9 @@ extension PeerFrame {
     switch self {
     case .raft(let envelope):
       if case .snapshotChunk = envelope.message { .snapshot } else { .messages }
-    case .pieceReply: .snapshot
-    case .addressReleased, .holdReleased: .guarded
-    case .forward, .forwardReply, .statusRequest, .statusReply, .pieceRequest, .flows:
+    case .chunkReply: .snapshot
+    case .addressReleased, .assignmentReleased: .guarded
+    case .forward, .forwardReply, .statusRequest, .statusReply, .chunkRequest, .flows:
       .messages
     }
   }
@@ -78,16 +74,16 @@ extension PeerFrame {
   package var frameClass: FrameClass {
     switch self {
     case .forward, .forwardReply, .statusRequest, .statusReply: .call
-    case .pieceRequest, .addressReleased, .holdReleased: .prompt
-    case .pieceReply, .flows: .bulk
+    case .chunkRequest, .addressReleased, .assignmentReleased: .priority
+    case .chunkReply, .flows: .bulk
     case .raft(let envelope):
       switch envelope.message {
-      case .append(let append): append.entries.isEmpty ? .prompt : .bulk
+      case .append(let append): append.entries.isEmpty ? .priority : .bulk
       case .snapshotChunk, .repairReply: .bulk
       case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .appendReply, .heartbeat,
         .heartbeatReply, .snapshotReply, .timeoutNow, .readIndexRequest, .readIndexReply,
         .repairRequest:
-        .prompt
+        .priority
       }
     }
   }

@@ -1,39 +1,39 @@
 package import Determinism
 package import RaftTypes
 
-/// What a node needs of its network: the port that sockets, or a simulator, fill.
+/// The peer network interface, implemented by sockets or by the simulator.
 package protocol PeerLinks {
-  /// Whom to keep connections to, from the membership at index `configuration`; the node itself is
-  /// skipped.
+  /// Sets the members to stay connected to, from the membership at index `configuration`. The local
+  /// node is skipped.
   mutating func setPeers(
-    _ members: SortedMap<NodeID, Member>, configuration: LogIndex, level: Level)
+    _ members: SortedMap<NodeID, Member>, configuration: LogIndex, level: FeatureLevel)
 
-  /// Collects `frame` for `peer` until the next `flush`.
-  /// - Returns: false when it will certainly not arrive: no connection, or the outbox is full. Raft
-  ///   frames need no reaction; a refused call was not applied.
+  /// Buffers `frame` for `peer` until the next `flush`.
+  /// - Returns: False if there is no connection or the outbox is full. Raft frames need no handling
+  ///   in that case, and a rejected call was not applied.
   @discardableResult
   mutating func send(_ frame: PeerFrame, to peer: NodeID) -> Bool
 
-  /// Sends what was collected: once at the end of a turn of the loop.
+  /// Sends the buffered frames. Called once at the end of each event-loop iteration.
   mutating func flush()
 }
 
-/// What became of a connection that ended.
+/// Describes a closed peer connection.
 package struct LinkLoss: Hashable, Sendable {
   /// Which of a pair's connections ended.
   package enum Direction: Hashable, Sendable {
-    /// The one that this node dialed: what it sent may or may not have arrived.
+    /// The connection that this node dialed. Frames sent on it may or may not have arrived.
     case outgoing
-    /// The one that the peer dialed: the peer will send nothing more on it.
+    /// The connection that the peer dialed. No more frames will arrive on it.
     case incoming
   }
 
   package let direction: Direction
-  /// The peer's kernel ended it, as it does at once when a process dies; false for a silent
-  /// network, and for connections that this node closed.
+  /// Whether the peer's kernel closed the connection, as it does when a process dies. False after a
+  /// timeout or a local close.
   package let reset: Bool
-  /// Calls that had not left this node, in order: certainly not applied. The outcome of every other
-  /// call under way to this peer is unknown (pitfall 60).
+  /// Calls that were never sent and so not applied, in order. The outcome of all other pending
+  /// calls to this peer is unknown (pitfall 60).
   package let unsent: [PeerFrame]
 
   package init(direction: Direction, reset: Bool, unsent: [PeerFrame]) {

@@ -1,9 +1,10 @@
 public import BinaryCodec
 internal import Determinism
 
-/// What an entry does.
+/// The content of a log entry.
 public enum Payload: Hashable, Sendable {
-  /// The cluster's birth: always entry 1, in term 0, written to every disk by `cluster init`.
+  /// The initial cluster ID and membership. Always entry 1, in term 0, written to every disk by
+  /// `cluster init`.
   case genesis(ClusterID, Membership)
   /// The first entry of a leader's term (§8). `claim` is opaque to consensus: the record with which
   /// the leader claims the virtual IP.
@@ -12,13 +13,13 @@ public enum Payload: Hashable, Sendable {
   case membership(Membership)
   /// For the state machine, opaque to consensus.
   case command(Bytes)
-  /// What became of that claim; opaque to consensus too.
+  /// An update to the leader's claim on the virtual IP. Opaque to consensus.
   case address(Bytes)
-  /// Every node cuts its view of the state here, so snapshots of equal index are equal.
+  /// Every node snapshots its state at this entry, so that snapshots can be compared across nodes.
   case snapshotMark
-  /// From here on the cluster is on this level. A build that does not know such entries, or not
-  /// this level, must not apply what follows.
-  case level(Level)
+  /// Raises the cluster's feature level. A build that does not support the level must not apply
+  /// later entries.
+  case level(FeatureLevel)
 }
 
 /// One entry of the replicated log.
@@ -37,8 +38,7 @@ public struct Entry: Hashable, Sendable {
   @inlinable public var term: Term { position.term }
   @inlinable public var index: LogIndex { position.index }
 
-  /// Bytes that the entry costs in a window or a batch: its opaque payload and a fixed share for
-  /// the rest.
+  /// The size in bytes used for flow control and batching: the payload plus a fixed overhead.
   public var weight: Int {
     switch payload {
     case .command(let bytes), .termStart(claim: let bytes), .address(let bytes): 32 + bytes.count
@@ -49,8 +49,8 @@ public struct Entry: Hashable, Sendable {
   }
 }
 
-/// A place of the log as recovery found it. A slot whose body rotted keeps its identity: it counts
-/// when logs are compared in votes, is never acknowledged, and waits to be filled.
+/// A log slot as recovered from disk. A slot with a corrupt body (`faulty`) keeps its position: it
+/// counts when logs are compared in elections, but is not acknowledged until it is repaired.
 public enum LogSlot: Hashable, Sendable {
   case entry(Entry)
   case faulty(LogPosition)

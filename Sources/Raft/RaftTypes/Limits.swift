@@ -1,9 +1,9 @@
 /// Bounds that both ends of a connection must know.
 enum Limits {
-  /// Entries that one `RepairRequest` asks for: the answer to so many small ones fills a frame, and
-  /// what remains waits for the next question.
+  /// Maximum entries per `RepairRequest`. This many small entries fill a reply frame; the rest go
+  /// in the next request.
   static let repairs = 4096
-  /// Members of a cluster: each one makes every message to all longer; the paper's have five or
-  /// seven.
+  /// Maximum cluster size. Each member adds to the cost of every broadcast; typical clusters have
+  /// five or seven.
   static let members = 64
 }

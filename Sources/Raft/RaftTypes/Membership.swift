@@ -1,19 +1,19 @@
 public import Determinism
 
-/// A server that the cluster knows, and where it listens.
+/// A cluster member and its endpoints.
 public struct Member: Hashable, Sendable {
   public let id: NodeID
-  /// The disk that the cluster trusts under this id.
+  /// The disk incarnation registered for this member.
   public let incarnation: DiskIncarnation
   /// `host:port` for peers and for clients.
   public let peerAddress: String
   public let clientAddress: String
-  /// What is to become of it.
-  public let prospect: Prospect
+  /// The pending change to this member's role, if any.
+  public let prospect: PlannedRole
 
   public init(
     id: NodeID, incarnation: DiskIncarnation, peerAddress: String, clientAddress: String,
-    prospect: Prospect = .none
+    prospect: PlannedRole = .none
   ) {
     self.id = id
     self.incarnation = incarnation
@@ -22,25 +22,25 @@ public struct Member: Hashable, Sendable {
     self.prospect = prospect
   }
 
-  /// The same server on the same disk, with another prospect.
-  public func with(_ prospect: Prospect) -> Member {
+  /// Returns a copy with a different planned role.
+  public func with(_ plannedRole: PlannedRole) -> Member {
     Member(
       id: id, incarnation: incarnation, peerAddress: peerAddress, clientAddress: clientAddress,
-      prospect: prospect)
+      prospect: plannedRole)
   }
 
-  /// The same server on the same disk, listening elsewhere.
-  public func at(_ place: MemberPlace) -> Member {
+  /// Returns a copy with different endpoints.
+  public func at(_ endpoints: MemberEndpoints) -> Member {
     Member(
-      id: id, incarnation: incarnation, peerAddress: place.peerAddress,
-      clientAddress: place.clientAddress, prospect: prospect)
+      id: id, incarnation: incarnation, peerAddress: endpoints.peerAddress,
+      clientAddress: endpoints.clientAddress, prospect: prospect)
   }
 
-  public var place: MemberPlace {
-    MemberPlace(id: id, peerAddress: peerAddress, clientAddress: clientAddress)
+  public var place: MemberEndpoints {
+    MemberEndpoints(id: id, peerAddress: peerAddress, clientAddress: clientAddress)
   }
 
-  /// The same server on another disk.
+  /// Returns a copy with a different disk incarnation.
   public func on(_ incarnation: DiskIncarnation) -> Member {
     Member(
       id: id, incarnation: incarnation, peerAddress: peerAddress, clientAddress: clientAddress,
@@ -48,41 +48,41 @@ public struct Member: Hashable, Sendable {
   }
 }
 
-/// What is to become of a member. It stands in the configuration, so that the next leader goes on
-/// where one left off.
-public enum Prospect: Hashable, Sendable {
-  /// It stays what it is.
+/// A pending change to a member's role. Stored in the configuration so that a new leader can resume
+/// the change.
+public enum PlannedRole: Hashable, Sendable {
+  /// No change is pending.
   case none
-  /// A new learner: a voter once it has caught up, in place of `replacing` if that names one; it
-  /// leaves again when it cannot (dissertation §4.2.1).
+  /// A new learner that is promoted once it catches up, replacing the given voter, if any. It is
+  /// removed if it fails to catch up (dissertation §4.2.1).
   case trial(replacing: NodeID?)
-  /// A learner that becomes a voter whenever it catches up, however long that takes: an operator
-  /// wants it, or it was a voter and lost its disk or its promises.
+  /// A learner that is promoted once it catches up, with no time limit. Used for operator
+  /// promotions and for voters that lost their disk or hard state.
   case promotion
-  /// A voter of the outgoing half only: it leaves the cluster with that half.
+  /// An outgoing voter that is removed when joint consensus ends.
   case leaving
 }
 
-/// What an operator may want of the membership; one at a time.
+/// A membership change requested by an operator. Only one runs at a time.
 public enum MembershipChange: Hashable, Sendable {
-  /// A new voter: a learner first, a voter by itself once it has caught up.
+  /// Adds a learner that is promoted to voter automatically once it has caught up.
   case add(Member)
-  /// A member that receives the log and never decides.
+  /// Adds a non-voting member.
   case addLearner(Member)
   /// This learner becomes a voter once it has caught up.
   case promote(NodeID)
   /// This voter becomes a learner.
   case demote(NodeID)
   case remove(NodeID)
-  /// `with` becomes a voter, once it has caught up, in the same step in which this one leaves.
+  /// Adds `with` as a learner. Once it has caught up, promotes it and removes the given voter in
+  /// one configuration change.
   case replace(NodeID, with: Member)
-  /// These members listen elsewhere, and are the same in all else. Together, because two may have
-  /// each other's former address.
-  case move([MemberPlace])
+  /// Updates members' endpoints in a single change, so that two members can swap addresses.
+  case move([MemberEndpoints])
 }
 
 /// Where a member listens: `host:port` for peers and for clients.
-public struct MemberPlace: Hashable, Sendable {
+public struct MemberEndpoints: Hashable, Sendable {
   public let id: NodeID
   public let peerAddress: String
   public let clientAddress: String
@@ -94,20 +94,20 @@ public struct MemberPlace: Hashable, Sendable {
   }
 }
 
-/// Who belongs to the cluster and who decides (§6; dissertation §4). A value: it lives in the log
-/// and in snapshots and nowhere else (pitfall 30).
+/// The cluster configuration: members and voters (§6; dissertation §4). Stored only in the log and
+/// in snapshots (pitfall 30).
 ///
-/// Invariants: every voter, outgoing voter and learner is a member; a learner votes in neither
-/// half; `voters` is never empty.
+/// Invariants: every voter, outgoing voter and learner is a member; a learner is in neither voter
+/// set; `voters` is never empty.
 public struct Membership: Hashable, Sendable {
   /// Every server that receives the log.
   public let members: SortedMap<NodeID, Member>
-  /// The deciding set; in a joint configuration the incoming half (Cnew). Ascending.
+  /// The voters in ascending order. In a joint configuration, the incoming set (Cnew).
   public let voters: [NodeID]
   /// The outgoing half (Cold) of a joint configuration, nil outside one. Ascending.
   public let outgoing: [NodeID]?
 
-  /// - Precondition: the invariants above.
+  /// - Precondition: The arguments satisfy the invariants of `Membership`.
   public init(members: SortedMap<NodeID, Member>, voters: [NodeID], outgoing: [NodeID]? = nil) {
     self.members = members
     self.voters = voters.sorted()
@@ -115,7 +115,7 @@ public struct Membership: Hashable, Sendable {
     precondition(isWellFormed, "Membership: \(self)")
   }
 
-  /// The value from outside, checked: nil when it breaks an invariant.
+  /// Validates untrusted input. Returns nil if it violates an invariant.
   public init?(
     checking members: SortedMap<NodeID, Member>, voters: [NodeID], outgoing: [NodeID]?
   ) {
@@ -125,21 +125,21 @@ public struct Membership: Hashable, Sendable {
     guard isWellFormed else { return nil }
   }
 
-  /// Everyone a voter, no joint half: what a cluster is born with.
+  /// Creates an initial configuration in which every member is a voter.
   public init(voters: [Member]) {
     self.init(
       members: SortedMap(voters.map { ($0.id, $0) }), voters: voters.map(\.id))
   }
 
-  /// A cluster has no more members.
+  /// The maximum number of members.
   public static var most: Int { Limits.members }
 
   public var isJoint: Bool { outgoing != nil }
 
-  /// Members that receive the log and decide nothing, ascending.
+  /// The non-voting members, in ascending order.
   public var learners: [NodeID] { members.keys.filter { !isVoter($0) } }
 
-  /// Whether `id` decides in either half.
+  /// Whether `id` is an incoming or outgoing voter.
   public func isVoter(_ id: NodeID) -> Bool {
     voters.contains(id) || (outgoing?.contains(id) ?? false)
   }

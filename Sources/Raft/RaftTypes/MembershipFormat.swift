@@ -1,9 +1,9 @@
 public import BinaryCodec
 internal import Determinism
 
-/// The bytes of memberships, cluster ids and snapshot descriptors.
+/// The binary encoding of memberships, cluster IDs and snapshot descriptors.
 public enum MembershipFormat {
-  /// More members than any cluster has; a count above it is damage.
+  /// A decoded member count above this limit indicates corruption.
   static let memberLimit = 256
   /// Longest `host:port`, in bytes (a DNS name has at most 253).
   static let addressLimit = 300
@@ -16,16 +16,16 @@ public enum MembershipFormat {
     return writer.bytes
   }
 
-  /// Exactly one membership; a set of voters that breaks the invariants of `Membership` is refused,
-  /// and so is one that does not ascend: every membership has one form.
-  public static func decode(_ bytes: Bytes) throws(DecodingFault) -> Membership {
+  /// Decodes exactly one membership. Rejects voter sets that violate the invariants of `Membership`
+  /// or are unsorted, so the encoding is canonical.
+  public static func decode(_ bytes: Bytes) throws(BinaryDecodingError) -> Membership {
     var reader = ByteReader(bytes)
     let membership = try readMembership(from: &reader)
     try reader.finish()
     return membership
   }
 
-  /// As `encode`, behind what was written before.
+  /// Appends the encoded membership to `writer`.
   public static func write(_ membership: Membership, to writer: inout ByteWriter) {
     writer.write(UInt32(membership.members.count))
     for member in membership.members.values { write(member, to: &writer) }
@@ -33,10 +33,10 @@ public enum MembershipFormat {
     writer.write(optional: membership.outgoing) { write($1, to: &$0) }
   }
 
-  /// As `decode`, without asking for the end.
+  /// Reads one membership and leaves any remaining bytes in `reader`.
   public static func readMembership(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> Membership {
+  ) throws(BinaryDecodingError) -> Membership {
     let count = try reader.readCount(limit: memberLimit)
     var members = SortedMap<NodeID, Member>()
     for _ in 0..<count {
@@ -48,7 +48,7 @@ public enum MembershipFormat {
     }
     let voters = try readNodes(from: &reader)
     let outgoing: [NodeID]? = try reader.readOptional {
-      (inner: inout ByteReader) throws(DecodingFault) in try readNodes(from: &inner)
+      (inner: inout ByteReader) throws(BinaryDecodingError) in try readNodes(from: &inner)
     }
     guard
       let membership = Membership(checking: members, voters: voters, outgoing: outgoing)
@@ -56,8 +56,8 @@ public enum MembershipFormat {
     return membership
   }
 
-  private static func write(_ prospect: Prospect, to writer: inout ByteWriter) {
-    switch prospect {
+  private static func write(_ plannedRole: PlannedRole, to writer: inout ByteWriter) {
+    switch plannedRole {
     case .none: writer.write(UInt8(0))
     case .trial(let replaced):
       writer.write(UInt8(1))
@@ -67,15 +67,16 @@ public enum MembershipFormat {
     }
   }
 
-  private static func readProspect(
+  private static func readPlannedRole(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> Prospect {
+  ) throws(BinaryDecodingError) -> PlannedRole {
     let code = try reader.readUInt8()
     switch code {
     case 0: return .none
     case 1:
       return .trial(
-        replacing: try reader.readOptional { (inner: inout ByteReader) throws(DecodingFault) in
+        replacing: try reader.readOptional {
+          (inner: inout ByteReader) throws(BinaryDecodingError) in
           NodeID(try inner.readUInt64())
         })
     case 2: return .promotion
@@ -84,7 +85,7 @@ public enum MembershipFormat {
     }
   }
 
-  /// One member: id, disk, addresses, prospect.
+  /// Writes the member's ID, disk incarnation, addresses and planned role.
   public static func write(_ member: Member, to writer: inout ByteWriter) {
     writer.write(member.id.number)
     writer.write(member.incarnation.number)
@@ -93,14 +94,14 @@ public enum MembershipFormat {
     write(member.prospect, to: &writer)
   }
 
-  /// What `write` wrote.
-  public static func readMember(from reader: inout ByteReader) throws(DecodingFault) -> Member {
+  public static func readMember(from reader: inout ByteReader) throws(BinaryDecodingError) -> Member
+  {
     Member(
       id: NodeID(try reader.readUInt64()),
       incarnation: DiskIncarnation(try reader.readUInt64()),
       peerAddress: try reader.readText(limit: addressLimit),
       clientAddress: try reader.readText(limit: addressLimit),
-      prospect: try readProspect(from: &reader))
+      prospect: try readPlannedRole(from: &reader))
   }
 
   /// The number, then the epoch: 16 bytes.
@@ -109,10 +110,9 @@ public enum MembershipFormat {
     writer.write(cluster.epochWord)
   }
 
-  /// What `write` wrote; every 16 bytes are some cluster.
   public static func readCluster(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> ClusterID {
+  ) throws(BinaryDecodingError) -> ClusterID {
     ClusterID(try reader.readUInt64(), epoch: try reader.readUInt64())
   }
 
@@ -122,10 +122,9 @@ public enum MembershipFormat {
     writer.write(position.index.number)
   }
 
-  /// What `write` wrote; every 16 bytes are some position.
   public static func readPosition(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> LogPosition {
+  ) throws(BinaryDecodingError) -> LogPosition {
     LogPosition(term: Term(try reader.readUInt64()), index: LogIndex(try reader.readUInt64()))
   }
 
@@ -138,10 +137,10 @@ public enum MembershipFormat {
     write(snapshot.membership, to: &writer)
   }
 
-  /// What `write` wrote; a membership that breaks its invariants is refused.
+  /// Reads a snapshot descriptor. Throws if its membership is invalid.
   public static func readSnapshot(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> SnapshotDescriptor {
+  ) throws(BinaryDecodingError) -> SnapshotDescriptor {
     let position = try readPosition(from: &reader)
     let time = LogTime(milliseconds: try reader.readUInt64())
     let hash = try reader.readUInt64()
@@ -156,7 +155,9 @@ public enum MembershipFormat {
     for node in nodes { writer.write(node.number) }
   }
 
-  private static func readNodes(from reader: inout ByteReader) throws(DecodingFault) -> [NodeID] {
+  private static func readNodes(from reader: inout ByteReader) throws(BinaryDecodingError)
+    -> [NodeID]
+  {
     let count = try reader.readCount(limit: memberLimit)
     var nodes: [NodeID] = []
     for _ in 0..<count {

@@ -5,8 +5,8 @@ public import Determinism
 public struct Envelope: Hashable, Sendable {
   public let from: NodeID
   public let to: NodeID
-  /// The sender's current term. A pre-vote's prospective term stands inside the message, so that
-  /// this field always obeys the term rule of §5.1.
+  /// The sender's current term. A pre-vote carries its prospective term in the message body, so
+  /// this field always follows the term rule of §5.1.
   public let term: Term
   public let message: Message
 
@@ -18,9 +18,9 @@ public struct Envelope: Hashable, Sendable {
   }
 }
 
-/// What members say to each other.
+/// A Raft protocol message.
 public enum Message: Hashable, Sendable {
-  /// "Would you vote for me in that term?" Changes nothing at the receiver (§9.6).
+  /// Checks whether the receiver would grant a vote, without changing its state (§9.6).
   case preVoteRequest(VoteRequest)
   case preVoteReply(VoteReply)
   case voteRequest(VoteRequest)
@@ -31,12 +31,12 @@ public enum Message: Hashable, Sendable {
   case heartbeatReply(HeartbeatReply)
   case snapshotChunk(SnapshotChunk)
   case snapshotReply(SnapshotReply)
-  /// "Start an election now; your log is as long as mine" (§3.10).
+  /// Instructs an up-to-date follower to start an election immediately (§3.10).
   case timeoutNow(TimeoutNow)
   /// A follower asks for a read index on behalf of its own clients (§6.4).
   case readIndexRequest(ReadIndexRequest)
   case readIndexReply(ReadIndexReply)
-  /// "Do you have these entries? Their bodies rotted here." Among nodes without a leader.
+  /// Requests copies of entries that are corrupt on the sender's disk. Works without a leader.
   case repairRequest(RepairRequest)
   case repairReply(RepairReply)
 }
@@ -57,13 +57,13 @@ public struct VoteRequest: Hashable, Sendable {
   }
 }
 
-/// The answer to a vote or pre-vote request.
+/// The reply to a vote or pre-vote request.
 public struct VoteReply: Hashable, Sendable {
-  /// The candidacy that this answers.
+  /// The candidate's term, copied from the request.
   public let candidacy: Term
   public let granted: Bool
-  /// How long ago the voter last heard any leader, by its own clock; since its start, when it
-  /// remembers none. What an early-elected leader must wait for before it may claim the address.
+  /// Time since the voter last had contact with any leader (or since it started), by its own clock.
+  /// Determines how long a leader elected early must wait before claiming the virtual IP.
   public let leaderSilence: TimeSpan
 
   public init(candidacy: Term, granted: Bool, leaderSilence: TimeSpan) {
@@ -79,8 +79,7 @@ public struct Append: Hashable, Sendable {
   public let previous: LogPosition
   /// Consecutive, from `previous.index + 1`; empty to probe.
   public let entries: [Entry]
-  /// The leader's commit index; the receiver believes it only as far as this message verified its
-  /// log.
+  /// The leader's commit index. The receiver caps it at the last index that this message verified.
   public let commit: LogIndex
 
   public init(previous: LogPosition, entries: [Entry], commit: LogIndex) {
@@ -93,34 +92,36 @@ public struct Append: Hashable, Sendable {
   public var last: LogPosition { entries.last?.position ?? previous }
 }
 
-/// The answer to an `Append`.
+/// The reply to an `Append`.
 public enum AppendReply: Hashable, Sendable {
-  /// The receiver's log equals the leader's, and is durable, up to here. Never less than true,
-  /// never more than durable (pitfall 4).
+  /// The receiver's log matches the leader's and is durable up to this position. Unsynced entries
+  /// are never acknowledged (pitfall 4).
   case accepted(durable: LogPosition)
   /// The receiver holds no entry at `previous`; its log may match up to `hint`, and no further.
   case rejected(previous: LogPosition, hint: LogPosition)
 }
 
-/// Keeps the leader's authority, proves it for reads, and spreads the commit index. Carries no log
-/// position and can therefore truncate nothing (pitfall 5).
+/// Maintains leadership, confirms it for reads, and propagates the commit index. Carries no log
+/// position, so it cannot truncate a log (pitfall 5).
 public struct Heartbeat: Hashable, Sendable {
   /// Grows with every round the leader starts in its term; never reused (pitfall 17).
   public let round: UInt64
-  /// At most what this receiver acknowledged in this term.
+  /// The commit index, capped at the index that the receiver acknowledged in this term.
   public let commit: LogIndex
-  /// The newest state that a quorum was found to share: who has another at this mark is wrong.
-  public let agreed: StateMark?
+  /// The latest state checksum that a quorum agrees on. A replica with a different hash at that
+  /// index has diverged.
+  public let agreed: StateChecksum?
 
-  public init(round: UInt64, commit: LogIndex, agreed: StateMark? = nil) {
+  public init(round: UInt64, commit: LogIndex, agreed: StateChecksum? = nil) {
     self.round = round
     self.commit = commit
     self.agreed = agreed
   }
 }
 
-/// A replica's state at a snapshot mark, to be compared by the leader.
-public struct StateMark: Hashable, Sendable {
+/// The hash of a replica's state at a snapshot mark. The leader compares these to detect
+/// divergence.
+public struct StateChecksum: Hashable, Sendable {
   public let index: LogIndex
   public let hash: UInt64
 
@@ -133,20 +134,20 @@ public struct StateMark: Hashable, Sendable {
 /// The answer to a `Heartbeat` of the same term.
 public struct HeartbeatReply: Hashable, Sendable {
   public let round: UInt64
-  /// The newest snapshot mark this replica applied.
-  public let mark: StateMark?
-  /// What this replica applied.
+  /// The state checksum at the latest snapshot mark that the replica applied.
+  public let mark: StateChecksum?
+  /// The replica's applied index.
   public let applied: LogIndex
-  /// This replica's state is lost or wrong: it wants a snapshot.
+  /// Whether the replica needs a snapshot because its state is lost or has diverged.
   public let needsState: Bool
-  /// Whether this replica would be a good leader: its disk answers, and clients could reach it.
+  /// Whether the replica is fit to lead: its disk is responsive and clients can reach it.
   public let isFit: Bool
-  /// For how long from the heartbeat's arrival this voter gives nobody its vote, by its own clock,
-  /// unless the leader itself asks for an election; zero: it promises nothing (§6.4.1).
+  /// How long after receiving the heartbeat this voter promises not to vote, by its own clock,
+  /// except in a leadership transfer. Zero means no promise (§6.4.1).
   public let loyalty: TimeSpan
 
   public init(
-    round: UInt64, mark: StateMark?, applied: LogIndex, needsState: Bool = false,
+    round: UInt64, mark: StateChecksum?, applied: LogIndex, needsState: Bool = false,
     isFit: Bool = true, loyalty: TimeSpan = .zero
   ) {
     self.isFit = isFit
@@ -158,12 +159,12 @@ public struct HeartbeatReply: Hashable, Sendable {
   }
 }
 
-/// A piece of a snapshot's encoded bytes (§7).
+/// A chunk of an encoded snapshot (§7).
 public struct SnapshotChunk: Hashable, Sendable {
   public let snapshot: SnapshotDescriptor
-  /// Where `bytes` stand in the whole.
+  /// The byte offset of this chunk in the snapshot.
   public let offset: UInt64
-  /// Length of the whole, in bytes.
+  /// The total size of the snapshot in bytes.
   public let size: UInt64
   public let bytes: Bytes
 
@@ -177,9 +178,9 @@ public struct SnapshotChunk: Hashable, Sendable {
   public var isLast: Bool { offset + UInt64(bytes.count) == size }
 }
 
-/// The answer to a `SnapshotChunk`: how much of it the receiver holds.
+/// Acknowledges a `SnapshotChunk` with the number of bytes received so far.
 public struct SnapshotReply: Hashable, Sendable {
-  /// The snapshot that this is about.
+  /// Identifies the snapshot being transferred.
   public let position: LogPosition
   /// Bytes received in order; the next chunk starts here.
   public let received: UInt64
@@ -198,18 +199,18 @@ public struct TimeoutNow: Hashable, Sendable {
   public init(lastLog: LogPosition) { self.lastLog = lastLog }
 }
 
-/// A follower's question for a read index.
+/// A follower's request for a read index.
 public struct ReadIndexRequest: Hashable, Sendable {
-  /// Chosen by the follower, never reused by it.
+  /// The request ID, chosen by the follower and never reused.
   public let ticket: UInt64
 
   public init(ticket: UInt64) { self.ticket = ticket }
 }
 
-/// The leader's answer.
+/// The leader's reply to a `ReadIndexRequest`.
 public struct ReadIndexReply: Hashable, Sendable {
   public let ticket: UInt64
-  /// The index to wait for; nil when this node can give none now.
+  /// The index to apply before reading, or nil if the request was rejected.
   public let index: LogIndex?
 
   public init(ticket: UInt64, index: LogIndex?) {
@@ -218,21 +219,21 @@ public struct ReadIndexReply: Hashable, Sendable {
   }
 }
 
-/// A node's question for entries of its log whose bodies rotted. A position names one entry for
-/// ever (§5.3, log matching), so whoever has it may give it, leader or not.
+/// A request for log entries that are corrupt on the sender's disk. A position uniquely identifies
+/// an entry (§5.3, Log Matching), so any member may supply it.
 public struct RepairRequest: Hashable, Sendable {
-  /// Ascending; at most `most`.
+  /// The requested positions in ascending order, limited to `RepairRequest.most`.
   public let wanted: [LogPosition]
 
-  /// More wait for the next question.
+  /// The maximum number of positions per request.
   public static var most: Int { Limits.repairs }
 
   public init(wanted: [LogPosition]) { self.wanted = wanted }
 }
 
-/// What a node has of the entries that another one asked for.
+/// The reply to a `RepairRequest`.
 public struct RepairReply: Hashable, Sendable {
-  /// Exactly the entries of wanted positions; as many as fit.
+  /// The requested entries that the sender has, up to the message size limit.
   public let entries: [Entry]
   /// Positions that this node never held, and never will: its term is later than theirs.
   public let absent: [LogPosition]

@@ -1,14 +1,13 @@
-/// A snapshot's identity and what it replaces (§7).
+/// Snapshot metadata (§7).
 public struct SnapshotDescriptor: Hashable, Sendable {
   /// The last entry that the snapshot covers.
   public let position: LogPosition
-  /// The leader's time in that entry.
+  /// The log time of the last included entry.
   public let logTime: LogTime
-  /// The configuration in force at that entry: the committed one, never of a later entry (pitfall
-  /// 24).
+  /// The committed configuration as of the last included entry, never a later one (pitfall 24).
   public let membership: Membership
   public let cluster: ClusterID
-  /// Hash of the state at that entry.
+  /// The state hash as of the last included entry.
   public let stateHash: UInt64
 
   public init(

@@ -4,7 +4,7 @@ public struct Term: Comparable, Hashable, Sendable, CustomStringConvertible {
 
   @inlinable public init(_ number: UInt64) { self.number = number }
 
-  /// Before the first election. No entry but the genesis and no message carries it.
+  /// The term before the first election. Used only by the genesis entry.
   public static let zero = Term(0)
 
   @inlinable public var next: Term { Term(number + 1) }

@@ -1,58 +1,59 @@
 package import Determinism
 
-/// Everything in a replica that could grow without bound, and why it does not.
+/// Resource limits and snapshot thresholds of a replica.
 package struct Limits: Hashable, Sendable {
-  /// Proposals that a founder remembers; each new one takes a wiped disk.
+  /// The number of bootstrap proposals that a founder keeps. A new one is needed only after a disk
+  /// is wiped.
   static let foundingCommitments = 8
-  /// Calls under way, of this node's clients and of other nodes'. At 20,000 a second and the
-  /// default timeout of 5 s even a cluster that answers nothing refuses early rather than late.
+  /// Maximum calls in progress, local and forwarded. At 20,000 calls per second, a stalled cluster
+  /// starts rejecting calls well before the default 5 s timeout.
   package var calls = 16_384
-  /// Long reads that are under way on their own thread. Each keeps the records that were replaced
-  /// since it began. One takes some milliseconds, so the last of a full queue still comes in time.
+  /// Maximum long reads queued on the scan thread. Each retains the records replaced since it
+  /// began. At a few milliseconds each, a full queue still finishes in time.
   package var scans = 256
-  /// What one step applies, in the items of `WorkBudget`: some 10 ms.
-  package var workAtOnce = 5000
-  /// Clients that follow changes: some 500 bytes each.
+  /// The apply budget per step in `WorkBudget` units, about 10 ms.
+  package var workPerStep = 5000
+  /// Maximum open watches, at about 500 bytes each.
   package var watches = 100_000
-  /// Applied command bytes after which the leader proposes a snapshot mark: as many as the state
-  /// has (dissertation §5.1.2), but not less than this, so that small states do not write snapshots
-  /// all the time. This much fills a segment of the log and takes a start half a second.
-  package var markBytesLeast: UInt64 = 64 << 20
-  /// For a larger state no more than this, or this part of it if that is more. To apply a byte
-  /// takes a start some four times as long as to load one, so a start applies for some seconds, or
-  /// for as long as it loads. Snapshots write at most four bytes for each that is applied, unless
-  /// many small entries bring the mark.
-  package var markBytesMost: UInt64 = 1 << 30
-  package var markPart: UInt64 = 4
-  /// The same for the number of entries: as many as records, but not less than this.
-  package var markEntriesLeast: UInt64 = 200_000
-  /// The same for bytes by which the log's files grew, padding included: when small entries are
-  /// written one at a time, each takes 4 KiB.
-  package var markDiskBytesLeast: UInt64 = 256 << 20
-  /// A mark comes early when nothing was applied for this long, and so many command bytes and such
-  /// a part of the state since the last mark. With an eighth, clients that write in bursts cause at
-  /// most eight bytes of snapshots for each of theirs.
-  package var quiet = TimeSpan.seconds(2)
-  /// With this many calls since then a node is not quiet: reads need the processors that a snapshot
-  /// takes.
-  package var quietCalls = 2000
-  package var quietBytesLeast: UInt64 = 16 << 20
-  package var quietPart: UInt64 = 8
-  /// Applied command bytes since the last mark from which on a node that stops writes a snapshot:
-  /// what is less is applied within 0.1 s at the next start.
-  package var lastSnapshotLeast: UInt64 = 16 << 20
+  /// The leader proposes a snapshot once the applied command bytes reach the state size
+  /// (dissertation §5.1.2), but at least this many, so that small states are not snapshotted
+  /// constantly. This fills one log segment and takes half a second to replay.
+  package var minSnapshotBytes: UInt64 = 64 << 20
+  /// Caps the snapshot threshold at this value or the state size divided by `snapshotStateDivisor`,
+  /// whichever is greater. Replay is about four times slower than loading, so it takes a few
+  /// seconds or as long as the load. Write amplification stays at most four, unless the entry count
+  /// triggers the snapshot.
+  package var maxSnapshotBytes: UInt64 = 1 << 30
+  package var snapshotStateDivisor: UInt64 = 4
+  /// A snapshot is also due once the applied entries reach the number of records in the state, but
+  /// at least this many.
+  package var minSnapshotEntries: UInt64 = 200_000
+  /// The minimum growth of the log files that triggers a snapshot. Includes padding: small entries
+  /// written one at a time take 4 KiB each.
+  package var minSnapshotDiskBytes: UInt64 = 256 << 20
+  /// An early snapshot is taken after this much idle time, if at least `minIdleBytes` and
+  /// 1/`idleStateDivisor` of the state size were applied since the last one. That limits write
+  /// amplification to eight.
+  package var idleTime = TimeSpan.seconds(2)
+  /// This many calls restart the idle timer, because a snapshot would compete with reads for CPU.
+  package var idleCalls = 2000
+  package var minIdleBytes: UInt64 = 16 << 20
+  package var idleStateDivisor: UInt64 = 8
+  /// A stopping node writes a snapshot if it applied this many command bytes since the last one.
+  /// Less than this replays within 0.1 s.
+  package var minShutdownSnapshotBytes: UInt64 = 16 << 20
   /// Bytes of one snapshot chunk: 256 KiB are 2 ms of a 1 Gbit/s link.
   package var chunkBytes = 256 << 10
-  /// Remarks that a node makes on itself, and bytes of one: some long sentences.
-  static let remarks = 8
-  static let remark = 1000
-  /// Remarks about other recovery epochs, which leave room for the rest.
-  static let epochRemarks = 3
-  /// Other epochs that are remembered from incoming connections, which anybody can open.
+  /// The maximum number of warnings in a node's status, and the maximum length of each.
+  static let warnings = 8
+  static let warningBytes = 1000
+  /// Maximum warnings about other recovery epochs, so that they do not crowd out other warnings.
+  static let epochWarnings = 3
+  /// Maximum epochs tracked from incoming connections, which may be unauthenticated.
   static let incomingEpochs = 8
-  /// How long a sighting of another epoch alerts: several scrapes of a monitoring system.
+  /// How long an alert about another epoch stays active. Spans several monitoring scrapes.
   static let epochAlert = TimeSpan.seconds(60)
-  /// Longest time a call may ask for, in milliseconds.
+  /// The maximum timeout that a call may specify.
   package var timeoutMilliseconds: UInt32 = 120_000
 
   package init() {}

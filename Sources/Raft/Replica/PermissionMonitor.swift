@@ -9,21 +9,21 @@ struct PermissionMonitor: Sendable {
   private var leaderlessSince: Instant?
   private(set) var nextDeadline = Instant.distantFuture
 
-  /// How long a node without a leader goes on with the permissions that it knows.
+  /// How long a node without a leader keeps trusting its copy of the permissions.
   private static let timeout = TimeSpan.seconds(10)
 
-  /// - Returns: whether `ReplicaState.isCutOff` has changed.
-  mutating func tend(_ node: inout ReplicaState) -> Bool {
+  /// - Returns: Whether `ReplicaState.isIsolated` changed.
+  mutating func reconcile(_ node: inout ReplicaState) -> Bool {
     if publishedHash != node.store.rightsHash {
       publishedHash = node.store.rightsHash
-      node.effects.rights = node.store.rights
+      node.effects.permissions = node.store.rights
     }
     let isLeaderless = node.store.asksWhoCalls && node.core.leader == nil
     leaderlessSince = isLeaderless ? leaderlessSince ?? node.now : nil
     let deadline = leaderlessSince.map { $0 + Self.timeout } ?? .distantFuture
-    let wasCutOff = node.isCutOff
-    node.isCutOff = node.now >= deadline
-    nextDeadline = node.isCutOff ? .distantFuture : deadline
-    return node.isCutOff != wasCutOff
+    let wasIsolated = node.isIsolated
+    node.isIsolated = node.now >= deadline
+    nextDeadline = node.isIsolated ? .distantFuture : deadline
+    return node.isIsolated != wasIsolated
   }
 }

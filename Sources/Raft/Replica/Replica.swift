@@ -9,54 +9,55 @@ package import RaftTypes
 internal import VirtualIP
 package import WriteAheadLog
 
-/// A whole node as a synchronous value. All inputs of an event-loop iteration go in together, and
-/// what must be done comes out.
+/// A complete node as a deterministic state machine. It takes all inputs of an event-loop iteration
+/// and returns the effects to perform.
 ///
-/// It reads no clock and opens no file or socket, so a simulator can run it. Each part keeps its
-/// state private; this type only routes inputs and the output of consensus to them.
+/// It reads no clock and opens no file or socket, so a simulator can run it. Each component keeps
+/// its state private; this type only routes inputs and Raft output to them.
 package struct Replica: Sendable {
   package internal(set) var state: ReplicaState
-  private(set) var requests: Requests
-  private(set) var snapshots = Snapshots()
-  private var applier = Applier()
-  private var watches = Watches()
-  private var members = Members()
+  private(set) var requests: RequestCoordinator
+  private(set) var snapshots = SnapshotCoordinator()
+  private var applier = EntryApplier()
+  private var watches = WatchCoordinator()
+  private var members = PeerTracker()
   private var statuses = StatusCollector()
-  private var address: ClusterAddress
-  private var services: ServiceAddresses
+  private var address: VIPController
+  private var services: ServiceAddressController
   private var permissions = PermissionMonitor()
-  private var upkeep: Upkeep
-  private var fitness: Fitness
-  private var ballots = BallotBarrier()
+  private var maintenance: StoreMaintenance
+  private var fitness: LeaderFitness
+  private var hardStates = HardStateBarrier()
   private var logClock = LogClock()
 
-  /// Consensus has yet to be told what was applied.
+  /// Whether the applied index has yet to be reported to the Raft core.
   private(set) var hasApplied = false
-  /// The newest mark that consensus knows of.
-  private(set) var markTold: StateMark?
+  /// The latest state checksum reported to the Raft core.
+  private(set) var reportedChecksum: StateChecksum?
   private var reported: ReplicaEvent?
   /// Reads that were served from a lease, since the start.
   package private(set) var leaseReads: UInt64 = 0
   /// Entries that were read back from the log's files, since the start.
-  package private(set) var recalledEntries: UInt64 = 0
+  package private(set) var entriesReadBack: UInt64 = 0
 
   /// - Parameters:
-  ///   - store: the state of the recovered snapshot; empty without one.
-  ///   - seed: for election timeouts; a different one for every start.
-  ///   - began: when the process started, if before `now`; see `RaftNode`.
+  ///   - store: The state loaded from the recovered snapshot, or an empty store.
+  ///   - seed: Seeds the election timeouts. Must differ for every start.
+  ///   - startTime: When the process started, if before `now`.
   package init(
-    settings: ReplicaSettings, recovered: Recovered, store: Store, seed: UInt64, at now: Instant,
-    since began: Instant? = nil
+    settings: ReplicaSettings, recovered: RecoveredRaftState, store: Store, seed: UInt64,
+    at now: Instant,
+    since startTime: Instant? = nil
   ) {
-    var dice = Dice(seed: ~seed)
-    requests = Requests(idOffset: dice.next())
-    address = ClusterAddress(settings, at: now)
-    services = ServiceAddresses(settings, life: dice.next())
-    upkeep = Upkeep(settings.history, at: now)
-    fitness = Fitness(settings.consensus)
+    var random = SeededRandom(seed: ~seed)
+    requests = RequestCoordinator(idOffset: random.next())
+    address = VIPController(settings, at: now)
+    services = ServiceAddressController(settings, runID: random.next())
+    maintenance = StoreMaintenance(settings.history, at: now)
+    fitness = LeaderFitness(settings.consensus)
     let core = RaftNode(
       id: settings.id, settings: settings.consensus, recovered: recovered, seed: seed, at: now,
-      since: began)
+      since: startTime)
     state = ReplicaState(
       settings: settings, core: core, store: store,
       cluster: settings.cluster ?? recovered.snapshot?.cluster,
@@ -79,18 +80,18 @@ package struct Replica: Sendable {
   ) -> ReplicaEffects {
     state.now = now
     state.wallClock = wallClock
-    address.passTime(&state)
-    applier.beginStep(work: state.settings.limits.workAtOnce)
+    address.handleDeadlines(&state)
+    applier.beginStep(work: state.settings.limits.workPerStep)
     watches.beginStep(&state)
-    for input in inputs { take(input) }
+    for input in inputs { handle(input) }
     if !applier.isEmpty { applyBacklog() }
-    passDeadlines()
+    handleDeadlines()
     repeat { stepCore() } while hasInputs
-    if services.tend(&requests, &state) { while hasInputs { stepCore() } }
-    address.tend(&state)
-    tendFitness()
-    address.reportAbsence(&state)
-    if permissions.tend(&state) { watches.cutOffChanged(&state) }
+    if services.reconcile(&requests, &state) { while hasInputs { stepCore() } }
+    address.reconcile(&state)
+    reconcileFitness()
+    address.reportFailure(&state)
+    if permissions.reconcile(&state) { watches.isolationChanged(&state) }
     address.shareFlows(&state)
     report()
     state.effects.nextDeadline = nextDeadline()
@@ -106,59 +107,59 @@ package struct Replica: Sendable {
     next = min(next, statuses.nextDeadline, state.stopDeadline ?? .distantFuture)
     next = min(next, snapshots.nextDeadline(&state), permissions.nextDeadline)
     next = min(next, applier.nextDeadline(after: state.now), state.readFloorDeadline)
-    return min(next, upkeep.nextDeadline(&state), services.nextDeadline(&state))
+    return min(next, maintenance.nextDeadline(&state), services.nextDeadline(&state))
   }
 
-  private mutating func passDeadlines() {
+  private mutating func handleDeadlines() {
     state.queryReadFloorIfDue()
-    requests.passDeadlines(&state)
-    watches.passDeadlines(&state)
+    requests.handleDeadlines(&state)
+    watches.handleDeadlines(&state)
     if state.now >= statuses.nextDeadline {
-      for ticket in statuses.expired(at: state.now) { respondWithStatus(ticket) }
+      for requestID in statuses.expired(at: state.now) { respondWithStatus(requestID) }
     }
-    snapshots.passDeadlines(&state)
+    snapshots.handleDeadlines(&state)
     snapshots.failBlockedRequests(&requests, &state)
-    upkeep.passDeadlines(&state)
+    maintenance.handleDeadlines(&state)
   }
 
   // MARK: Inputs
 
-  private mutating func take(_ input: ReplicaInput) {
+  private mutating func handle(_ input: ReplicaInput) {
     switch input {
     case .frame(let frame, let peer): receive(frame, from: peer)
     case .linkLost(let peer, let loss): linkLost(peer, loss)
     case .peerDisk(let peer, let disk):
       address.peerConnected()
       state.rejectingPeers.removeAll { $0 == peer }
-      members.met(peer, on: disk, &state)
+      members.recordHandshake(peer, on: disk, &state)
     case .rejected(let peer):
       if !state.rejectingPeers.contains(peer) { state.rejectingPeers.append(peer) }
-    case .peerLevel(let peer, let level): members.met(peer, supporting: level)
+    case .peerLevel(let peer, let level): members.recordHandshake(peer, supporting: level)
     case .superseded(let supersession): setSupersession(supersession)
-    case .backupFault(let fault): statuses.backupFault = fault
-    case .details(let details, let remarks): statuses.host = (details, remarks)
-    case .copyMet(let id, let address): statuses.copies.met(id, at: address, state.now)
+    case .backupError(let error): statuses.backupError = error
+    case .details(let details, let warnings): statuses.host = (details, warnings)
+    case .duplicateNode(let id, let address): statuses.duplicates.record(id, at: address, state.now)
     case .unsent(let frame, let peer): requests.notSent(frame, to: peer, &state)
     case .call(let call, let tag):
       snapshots.noteRequest(&state)
       requests.begin(call, .local(tag: tag), &state)
-    case .scanned(let ticket, let reply): requests.scanned(ticket, reply, &state)
+    case .scanned(let requestID, let reply): requests.scanned(requestID, reply, &state)
     case .applied(let job, let store, let result):
       guard let entry = applier.finish(job: job, store, &state) else { return }
       wasApplied(entry, result)
       stateAdvanced()
     case .subscribe(let call, let tag):
       watches.subscribe(call, tag, after: requests.newestRelayed, &state)
-    case .wantsNews(let tag): watches.requestNext(tag, &state)
-    case .wantsProgress(let tag): watches.requestProgress(tag, &state)
+    case .requestNext(let tag): watches.requestNext(tag, &state)
+    case .requestProgress(let tag): watches.requestProgress(tag, &state)
     case .unsubscribe(let tag): watches.unsubscribe(tag)
-    case .changesFound(let tag, let result): watches.found(tag, result, &state)
-    case .ballotSaved(let ballot): ballots.saved(ballot, &state)
+    case .changesFound(let tag, let result): watches.handleChanges(tag, result, &state)
+    case .hardStateSaved(let hardState): hardStates.saved(hardState, &state)
     case .logSynced(let completion):
       fitness.synced(completion.sequence, at: state.now)
       state.queue.inputs.append(.logDurable(completion))
     case .diskFull(let isFull): state.diskIsFull = isFull
-    case .memoryShort(let isShort): state.memoryIsShort = isShort
+    case .memoryLow(let isLow): state.isMemoryLow = isLow
     case .diskUsage(let bytes): snapshots.noteDiskUsage(bytes, &state)
     case .snapshotWritten(let snapshot, let bytes):
       snapshots.written(snapshot, bytes, &requests, &state)
@@ -166,20 +167,20 @@ package struct Replica: Sendable {
     case .chunkRead(let chunk, let peer): snapshots.send(chunk, to: peer, &state)
     case .snapshotDamaged(let position): snapshots.repairer.begin(position, &state)
     case .recordDamaged(let first, let last): state.repairRecord(first, last)
-    case .recalled(let recall, let entries):
-      recalledEntries += UInt64(entries.count)
-      state.queue.inputs.append(.recalled(recall, entries))
-    case .mending(let position, let progress):
+    case .logRead(let request, let entries):
+      entriesReadBack += UInt64(entries.count)
+      state.queue.inputs.append(.recalled(request, entries))
+    case .repair(let position, let progress):
       snapshots.repairer.progressed(position, progress, &state)
-    case .pieceRead(let piece, let peer): state.send(.pieceReply(piece), to: peer)
+    case .repairChunkRead(let repairChunk, let peer): state.send(.chunkReply(repairChunk), to: peer)
     case .chunkStored(let position, let received):
       state.queue.inputs.append(.chunkStored(position, received: received))
     case .snapshotLoaded(let snapshot, let store): snapshots.loaded(snapshot, store, &state)
     case .address(let event): address.hostReported(event, &fitness, &state)
-    case .addressObstacle(let obstacle): fitness.found(obstacle)
+    case .addressProblem(let addressProblem): fitness.setAddressProblem(addressProblem)
     case .flows(let opened, let closed): address.flowsChanged(opened: opened, closed: closed)
     case .addressTerms(let terms): address.termsChanged(terms, &state)
-    case .service(let address, let event): services.happened(event, to: address, at: state.now)
+    case .service(let address, let event): services.handle(event, to: address, at: state.now)
     case .serviceSlack(let slack): services.setSlack(slack)
     case .timePassed: break
     case .stop: stop()
@@ -191,21 +192,23 @@ package struct Replica: Sendable {
     case .raft(let envelope):
       // A message that names another sender than its connection's is dropped.
       if envelope.from == peer { state.queue.inputs.append(.received(envelope)) }
-      if case .heartbeatReply = envelope.message { members.heard(from: peer, &state) }
+      if case .heartbeatReply = envelope.message {
+        members.handleHeartbeatReply(from: peer, &state)
+      }
     case .forward(let call): requests.receiveForwarded(call, from: peer, &state)
     case .forwardReply(let reply): requests.relay(reply, from: peer, &state)
     case .statusRequest(let request):
-      let report = ownReport.answer(to: request.bytes)
+      let report = ownReport.encoded(to: request.bytes)
       state.send(.statusReply(PeerCall(id: request.id, bytes: report)), to: peer)
     case .statusReply(let reply):
-      let ticket = requests.ticket(ofRemote: reply.id)
-      if statuses.receive(reply.bytes, from: peer, for: ticket, &state) {
-        respondWithStatus(ticket)
+      let requestID = requests.requestID(ofRemote: reply.id)
+      if statuses.receive(reply.bytes, from: peer, for: requestID, &state) {
+        respondWithStatus(requestID)
       }
-    case .pieceRequest(let request): state.effects.snapshots.append(.readPiece(request, for: peer))
-    case .pieceReply(let piece): snapshots.repairer.receive(piece, from: peer, &state)
+    case .chunkRequest(let request): state.effects.snapshots.append(.readChunk(request, for: peer))
+    case .chunkReply(let chunk): snapshots.repairer.receive(chunk, from: peer, &state)
     case .addressReleased(let term): address.wasReleased(in: term, by: peer)
-    case .holdReleased(let number): services.wasReleased(number, by: peer)
+    case .assignmentReleased(let number): services.wasReleased(number, by: peer)
     case .flows(let update): address.receive(update)
     }
   }
@@ -223,53 +226,55 @@ package struct Replica: Sendable {
 
   /// Takes effect before the next input. Without a leader, a restart could not learn how much of
   /// the log to apply, so a snapshot preserves the state, and with it the users.
-  private mutating func setSupersession(_ supersession: Supersession?) {
+  private mutating func setSupersession(_ supersession: SupersedingEpoch?) {
     let isNew = supersession != nil && !state.core.isSuspended
     state.setSupersession(supersession)
     stepCore()
     let covered = state.core.snapshot?.position.index ?? .zero
-    if isNew, state.store.appliedIndex > covered { snapshots.cutNow(&state) }
+    if isNew, state.store.appliedIndex > covered { snapshots.captureNow(&state) }
   }
 
   /// A leader hands over first, so that the others need no election timeout.
   private mutating func stop() {
     guard !state.isStopping else { return }
-    state.stopDeadline = state.now + (state.core.isLeader ? state.settings.stopPatience : .zero)
+    state.stopDeadline = state.now + (state.core.isLeader ? state.settings.stopTimeout : .zero)
     if state.core.isLeader { state.queue.inputs.append(.transfer(to: nil)) }
   }
 
-  // MARK: Requests that other parts carry out
+  // MARK: Requests handled by other components
 
   private mutating func dispatchHandoffs() {
     while let handoff = requests.takeHandoff() {
       switch handoff {
       case .snapshot: snapshots.request(&state)
-      case .level(let ticket, let level): members.raiseLevel(to: level, ticket, &requests, &state)
-      case .status(let ticket):
-        let id = requests.remoteID(of: ticket)
-        if statuses.begin(ticket, id: id, ownReport, &state) { respondWithStatus(ticket) }
-      case .serviceQuestion(let question, let origin):
-        requests.deliver(services.respond(to: question, of: origin, &state), to: origin, &state)
+      case .level(let requestID, let level):
+        members.raiseLevel(to: level, requestID, &requests, &state)
+      case .status(let requestID):
+        let id = requests.remoteID(of: requestID)
+        if statuses.begin(requestID, id: id, ownReport, &state) { respondWithStatus(requestID) }
+      case .serviceRequest(let query, let origin):
+        requests.deliver(services.respond(to: query, of: origin, &state), to: origin, &state)
       case .serviceResponse(let response): services.receive(response, at: state.now)
       }
     }
   }
 
-  private mutating func respondWithStatus(_ ticket: Ticket) {
-    let behind = members.nodes(behind: .newest, &state)
-    guard let status = statuses.finish(ticket, ownStatus, behindNewest: behind, &state) else {
+  private mutating func respondWithStatus(_ requestID: RequestID) {
+    let outdated = members.nodes(below: .newest, &state)
+    guard let status = statuses.finish(requestID, ownStatus, outdatedNodes: outdated, &state) else {
       return
     }
-    requests.finish(ticket, .status(status), &state)
+    requests.finish(requestID, .status(status), &state)
   }
 
   // MARK: Consensus
 
-  // Consensus learns of applied entries in the next iteration, which saves a second step for each
-  // write. It learns of a new mark at once, because other nodes may wait for that.
+  // The applied index is reported to the Raft core in the next iteration, which saves a second step
+  // per write. A new state checksum is reported immediately, because other nodes may be waiting for
+  // it.
   private var hasInputs: Bool {
     !state.queue.isEmpty || requests.hasHandoffs
-      || (hasApplied && markTold != snapshots.newestMark)
+      || (hasApplied && reportedChecksum != snapshots.latestChecksum)
       || (state.core.holdsBackEntries && applier.isEmpty)
   }
 
@@ -277,8 +282,8 @@ package struct Replica: Sendable {
     if requests.hasHandoffs { dispatchHandoffs() }
     if hasApplied {
       hasApplied = false
-      markTold = snapshots.newestMark
-      state.queue.inputs.insert(.applied(state.store.appliedIndex, mark: markTold), at: 0)
+      reportedChecksum = snapshots.latestChecksum
+      state.queue.inputs.insert(.applied(state.store.appliedIndex, mark: reportedChecksum), at: 0)
     }
     let time =
       state.queue.proposals.isEmpty
@@ -289,22 +294,22 @@ package struct Replica: Sendable {
     state.core.holdsBackEntries = !applier.isEmpty
     let output = state.core.step(state.queue.take(proposingAt: time), at: state.now)
     if output.relinquish { address.relinquish(in: term, &state) }
-    carryOut(output)
+    execute(output)
     snapshots.consensusStepped(
       endingLeadership: wasLeader && (!state.core.isLeader || state.core.term != term))
     if requests.hasHandoffs { dispatchHandoffs() }
   }
 
-  private mutating func carryOut(_ output: Effects) {
-    if let ballot = output.ballot { ballots.save(ballot, &state) }
+  private mutating func execute(_ output: Effects) {
+    if let hardState = output.ballot { hardStates.save(hardState, &state) }
     for write in output.logWrites {
       fitness.wrote(write.sequence, at: state.now)
       state.effects.storage.append(.log(write))
     }
     for envelope in output.messages { state.send(.raft(envelope), to: envelope.to) }
-    if let seldom = output.seldom {
-      ballots.hold(seldom.afterBallot)
-      if let snapshot = seldom.install { install(snapshot) }
+    if let rare = output.seldom {
+      hardStates.hold(rare.afterBallot)
+      if let snapshot = rare.install { install(snapshot) }
     }
     for appended in output.appended where !requests.wasAppended(appended) {
       snapshots.wasAppended(appended.ticket)
@@ -313,48 +318,48 @@ package struct Replica: Sendable {
       applier.append(output.committed)
       applyBacklog()
     }
-    if let seldom = output.seldom { carryOutRejections(seldom) }
+    if let rare = output.seldom { handleRejections(rare) }
     for read in output.readsReady {
       state.readFloor.learn(readIndex: read.index)
-      if read.ticket != ReadFloor.ticket { requests.isReady(read, &state) }
+      if read.ticket != ReadFloor.requestID { requests.handleReadReady(read, &state) }
     }
     leaseReads += UInt64(output.leaseReads)
-    if let seldom = output.seldom { carryOut(seldom) }
+    if let rare = output.seldom { execute(rare) }
   }
 
-  private mutating func carryOutRejections(_ seldom: Shared<Effects.Seldom>) {
-    for refused in seldom.refusedProposals {
-      upkeep.wasRejected(refused.ticket, &state)
-      snapshots.wasRejected(refused.ticket, at: state.now)
-      requests.wasRejected(refused, &state)
+  private mutating func handleRejections(_ rare: CopyOnWriteBox<Effects.RareEffects>) {
+    for rejection in rare.refusedProposals {
+      maintenance.wasRejected(rejection.ticket, &state)
+      snapshots.wasRejected(rejection.ticket, at: state.now)
+      requests.wasRejected(rejection, &state)
     }
-    if let quarantine = seldom.quarantine {
+    if let quarantine = rare.quarantine {
       state.effects.events.append(.quarantined(quarantine))
       applier.discard()
-      snapshots.condemn(from: quarantine.found.index, &state)
+      snapshots.invalidate(from: quarantine.found.index, &state)
       requests.failWaitingReads(&state)
     }
-    for refused in seldom.refusedChanges { requests.wasRejected(refused, &state) }
+    for rejection in rare.refusedChanges { requests.wasRejected(rejection, &state) }
   }
 
-  private mutating func carryOut(_ seldom: Shared<Effects.Seldom>) {
-    for refused in seldom.refusedReads {
-      if refused.ticket == ReadFloor.ticket {
+  private mutating func execute(_ rare: CopyOnWriteBox<Effects.RareEffects>) {
+    for rejection in rare.refusedReads {
+      if rejection.ticket == ReadFloor.requestID {
         state.readFloor.queryFailed(retryAt: state.now + state.settings.consensus.heartbeat)
       } else {
-        requests.wasRejected(refused, &state)
+        requests.wasRejected(rejection, &state)
       }
     }
-    for chunk in seldom.chunks { state.effects.snapshots.append(.store(chunk)) }
-    for send in seldom.snapshotSends { state.effects.snapshots.append(.send(send)) }
-    for recall in seldom.recalls { state.effects.snapshots.append(.recall(recall)) }
-    if !seldom.restored.isEmpty { state.rewrite(seldom.restored) }
-    if let index = seldom.compactThrough { state.effects.storage.append(.compact(index)) }
-    if seldom.stateWanted { snapshots.proposeMark(&state) }
-    if seldom.snapshotWanted { snapshots.cutNow(&state) }
-    if let outcome = seldom.transfer { requests.transferEnded(outcome, &state) }
-    if let index = seldom.divergence { state.effects.fault = .diverged(at: index) }
-    if let copy = seldom.oldCopy { state.effects.fault = .oldCopy(copy) }
+    for chunk in rare.chunks { state.effects.snapshots.append(.store(chunk)) }
+    for send in rare.snapshotSends { state.effects.snapshots.append(.send(send)) }
+    for request in rare.recalls { state.effects.snapshots.append(.readLog(request)) }
+    if !rare.restored.isEmpty { state.rewrite(rare.restored) }
+    if let index = rare.compactThrough { state.effects.storage.append(.compact(index)) }
+    if rare.stateWanted { snapshots.proposeMark(&state) }
+    if rare.snapshotWanted { snapshots.captureNow(&state) }
+    if let outcome = rare.transfer { requests.transferEnded(outcome, &state) }
+    if let index = rare.divergence { state.effects.error = .diverged(at: index) }
+    if let rollback = rare.oldCopy { state.effects.error = .diskRolledBack(rollback) }
   }
 
   // MARK: Applying
@@ -368,7 +373,7 @@ package struct Replica: Sendable {
         "Replica: entry \(entry.position) does not follow \(state.store.appliedIndex)")
       if case .level(let level) = entry.payload, level > .newest {
         // This binary might misinterpret what follows.
-        state.effects.fault = .unknownLevel(level, at: entry.index)
+        state.effects.error = .unknownLevel(level, at: entry.index)
         break
       }
       guard case .applied(let result) = applier.applyNext(entry, &state) else { break }
@@ -385,14 +390,14 @@ package struct Replica: Sendable {
     case .membership(let membership): state.effects.events.append(.changedMembership(membership))
     case .termStart, .address: break
     case .level(let level): state.effects.events.append(.changedLevel(level))
-    case .snapshotMark: snapshots.cut(at: entry, &state)
+    case .snapshotMark: snapshots.capture(at: entry, &state)
     }
     if state.settings.makesBackups { state.effects.applied.append(entry) }
   }
 
   private mutating func stateAdvanced() {
     hasApplied = true
-    upkeep.noteApplied(at: state.now)
+    maintenance.noteApplied(at: state.now)
     requests.serveWaitingReads(&state)
     watches.stateAdvanced(&state)
     snapshots.proposeMarkIfDue(&state)
@@ -408,22 +413,23 @@ package struct Replica: Sendable {
 
   // MARK: The end of a step
 
-  /// An unfit leader hands over to a fit follower, if there is one. A fit one that has given up its
-  /// term's address for good starts the next term.
-  private mutating func tendFitness() {
-    fitness.hardStateWaitsSince = ballots.isWaiting ? fitness.hardStateWaitsSince ?? state.now : nil
+  /// An unfit leader transfers leadership to a fit follower, if there is one. A fit leader that has
+  /// permanently released the virtual IP for its term starts a new term.
+  private mutating func reconcileFitness() {
+    fitness.hardStatePendingSince =
+      hardStates.isWaiting ? fitness.hardStatePendingSince ?? state.now : nil
     if state.diskIsHung != fitness.isHung(at: state.now) {
       state.diskIsHung.toggle()
-      watches.endListening(&state)
+      watches.endUnservableWatches(&state)
     }
     state.core.isFit =
       fitness.isFit(at: state.now, diskIsFull: state.diskIsFull) && !services.isDrained
       && !state.settings.isWitness
-    guard state.core.isLeader, !state.isStopping, state.now >= fitness.restUntil else { return }
-    let needsNewTerm = address.isSpent(in: state.core.term) && state.core.isAtRest
+    guard state.core.isLeader, !state.isStopping, state.now >= fitness.backoffUntil else { return }
+    let needsNewTerm = address.isRelinquished(in: state.core.term) && state.core.isAtRest
     guard state.core.isFit ? needsNewTerm : state.core.hasFitSuccessor && canSuccessorCommit
     else { return }
-    fitness.handsOver(at: state.now, backingOff: !state.settings.isWitness)
+    fitness.recordTransfer(at: state.now, backingOff: !state.settings.isWitness)
     if !state.core.isFit {
       let problem =
         state.settings.isWitness
@@ -434,8 +440,9 @@ package struct Replica: Sendable {
     stepCore()
   }
 
-  /// Whether the others have shown that they commit without this node's disk, if that is stuck. A
-  /// successor that cannot commit its first entry serves no reads, which this leader still does.
+  /// If this node's disk is stalled or full, whether the followers have shown that they can commit
+  /// without it. A successor that cannot commit its first entry serves no reads, whereas this
+  /// leader still does.
   private var canSuccessorCommit: Bool {
     let (log, commit) = (state.core.log, state.core.commit)
     guard log.durable < log.last.index else { return true }
@@ -461,28 +468,27 @@ package struct Replica: Sendable {
     members.publishPeers(&state)
     if let deadline = state.stopDeadline, !state.core.isLeader || state.now >= deadline {
       requests.failAll(&state)
-      watches.endListening(&state)
+      watches.endUnservableWatches(&state)
       state.effects.stopped = true
     }
   }
 }
 
-// What the node shows of itself, without asking other nodes.
+// Local status, available without contacting other nodes.
 extension Replica {
-  package var ownStamp: ReplyStamp { state.stamp }
+  package var replyHeader: ReplyHeader { state.header }
   package var storeView: StoreView { mutating get { state.store.view() } }
-  /// Entries that consensus has handed out and that wait to be applied.
+  /// The number of committed entries waiting to be applied.
   package var backlog: Int { mutating get { applier.count } }
   package var leaderHint: LeaderHint? { state.leaderHint }
-  /// Whether it was told to stop.
   package var isStopping: Bool { state.isStopping }
-  /// Whether its state may be older than one that it has served; see `ReadFloor`.
-  package var isRewound: Bool { state.isRewound }
+  /// Whether the state may be older than one that this node served earlier (see `ReadFloor`).
+  package var isReplayingLog: Bool { state.isReplayingLog }
   package var isDiskFull: Bool { state.diskIsFull }
   package var isDiskHung: Bool { state.diskIsHung }
-  package var memoryIsShort: Bool { state.memoryIsShort }
+  package var isMemoryLow: Bool { state.isMemoryLow }
   package var holdsAddress: Bool { address.isHeld }
-  /// Since the start, counting the first leader.
+  /// The number of leader changes since startup, including the first election.
   package var leaderChanges: UInt64 { requests.leaderChanges }
   /// Writes that ended with an error instead of a result, since the start.
   package var failedWrites: UInt64 { requests.failedWrites }
@@ -493,20 +499,20 @@ extension Replica {
   /// even be in its log yet.
   package var lag: Int { state.core.chosen.distance(from: state.store.appliedIndex) }
 
-  /// Whether `lag` is complete. A new leader's heartbeats name no more than this node has
-  /// acknowledged to it, which at first is nothing.
+  /// Whether an entry of the current term has been applied. Until then `lag` may be too low,
+  /// because a new leader's heartbeats cap the commit index at what this node has acknowledged.
   package var hasAppliedInTerm: Bool { state.hasAppliedInTerm }
 
   /// Why this node could not hold the virtual IP if it led.
-  package var addressObstacle: String? { fitness.obstacle }
+  package var addressProblem: String? { fitness.addressProblem }
 
   /// Why this node leads without the virtual IP; nil if it holds it, or will soon.
-  package var addressAbsence: String? { address.absenceReason(at: state.now) }
+  package var vipFailureReason: String? { address.failureReason(at: state.now) }
 
   package var ownStatus: NodeStatus {
     var status = statuses.ownStatus(
-      state, addressProblem: address.remark(fitness.obstacle, at: state.now))
-    status.remarks += services.remarks(state)
+      state, addressProblem: address.warning(fitness.addressProblem, at: state.now))
+    status.remarks += services.warnings(state)
     return status
   }
 
@@ -518,24 +524,24 @@ extension Replica {
 
   var ownReport: NodeReport {
     NodeReport(
-      status: ownStatus, holdsAddress: address.isHeld, votersInStep: state.core.votersInStep)
+      status: ownStatus, holdsAddress: address.isHeld, upToDateVoters: state.core.votersInStep)
   }
 
-  /// What a node that has stopped writes, so that its next start need not replay the log.
-  package var lastSnapshot: (SnapshotDescriptor, StoreView)? { snapshots.snapshotAtStop(state) }
+  /// The snapshot to write at shutdown, so that the next start need not replay the log.
+  package var shutdownSnapshot: (SnapshotDescriptor, StoreView)? { snapshots.snapshotAtStop(state) }
 
-  /// What a node that has stopped records; nil if it does not know that its committed entries
-  /// reach as far as what it served before its last start.
-  package var cleanShutdown: CleanShutdown? {
+  /// The clean shutdown record. Nil unless the commit index is known to cover everything that this
+  /// node served before its last start.
+  package var cleanShutdown: CleanShutdownRecord? {
     guard state.isStopping, let floor = state.readFloor.index, floor <= state.core.commit else {
       return nil
     }
-    return CleanShutdown(
+    return CleanShutdownRecord(
       incarnation: state.settings.incarnation, logEnd: state.core.log.last,
       commit: state.core.commit)
   }
 
-  /// Everything that was applied; nil if the state cannot be trusted.
+  /// A snapshot of the applied state for a backup, or nil if the state is invalid.
   package var backup: (SnapshotDescriptor, StoreView)? {
     let index = state.store.appliedIndex
     guard state.core.stateIsSound, index > .zero, let term = state.core.log.term(at: index) else {

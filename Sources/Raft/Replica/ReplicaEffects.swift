@@ -6,42 +6,42 @@ package import RaftCore
 package import RaftTypes
 package import VirtualIP
 
-/// Work for the storage thread, done and answered in order.
+/// Work for the storage thread, completed in order.
 package enum StorageJob: Hashable, Sendable {
-  /// Both copies written and synced; answered by `ballotSaved`.
-  case ballot(Ballot)
-  /// Answered by `logSynced` once it is durable. Adjacent writes share one sync.
+  /// Writes and syncs both copies of the hard state. Completes with `hardStateSaved`.
+  case hardState(HardState)
+  /// Completes with `logSynced` once durable. Adjacent writes share one sync.
   case log(LogWrite)
-  /// Segments up to here may be recycled; no answer.
+  /// Allows segments up to this index to be recycled. Has no completion.
   case compact(LogIndex)
-  /// The records of these entries on the disk are damaged: write them again; no answer.
+  /// Rewrites the corrupt on-disk records of these entries. Has no completion.
   case restore([Entry])
 }
 
-/// Work for the snapshot threads, which read and write what is large.
+/// Bulk file I/O for the snapshot threads.
 package enum SnapshotJob: Sendable {
-  /// Write this immutable view; answered by `snapshotWritten` or `snapshotFailed`.
+  /// Writes this immutable view. Completes with `snapshotWritten` or `snapshotFailed`.
   case write(SnapshotDescriptor, StoreView)
-  /// Read one chunk of an own snapshot for a follower; answered by `chunkRead`.
+  /// Reads one chunk of a local snapshot for a follower. Completes with `chunkRead`.
   case send(SnapshotSend)
-  /// Keep a chunk of the leader's snapshot; answered by `chunkStored`, and by `snapshotLoaded`
-  /// after the last.
+  /// Stores a chunk of the leader's snapshot. Completes with `chunkStored`, plus `snapshotLoaded`
+  /// after the last chunk.
   case store(SnapshotChunk)
-  /// Continue to repair this node's damaged snapshot file, with a piece of another node's file
-  /// where it stopped; answered by `mending`.
-  case mend(LogPosition, SnapshotPiece?)
-  /// Read a piece of an own snapshot file for a node whose file is damaged; answered by
-  /// `pieceRead`.
-  case readPiece(PieceRequest, for: NodeID)
-  /// Read entries of the log back from its files; answered by `recalled`.
-  case recall(Recall)
-  /// The state was wrong at this index: own snapshots from there on must not be restored. No
-  /// answer.
-  case condemn(LogIndex)
+  /// Continues repairing a corrupt snapshot file, optionally with a peer's chunk. Completes with
+  /// `ReplicaInput.repair`.
+  case repair(LogPosition, SnapshotRepairChunk?)
+  /// Reads part of a local snapshot file for a peer whose copy is corrupt. Completes with
+  /// `repairChunkRead`.
+  case readChunk(SnapshotChunkRequest, for: NodeID)
+  /// Reads entries back from the log files. Completes with `logRead`.
+  case readLog(LogReadRequest)
+  /// Invalidates local snapshots from this index on, because the state had diverged. Has no
+  /// completion.
+  case invalidate(LogIndex)
 }
 
-/// A frame and its addressee.
-package struct Outbound: Hashable, Sendable {
+/// A frame and its destination.
+package struct OutboundFrame: Hashable, Sendable {
   package let to: NodeID
   package let frame: PeerFrame
 
@@ -51,13 +51,13 @@ package struct Outbound: Hashable, Sendable {
   }
 }
 
-/// An answer to a client of this node.
-package struct Answer: Hashable, Sendable {
+/// A reply to a local client, with the tag of its call.
+package struct TaggedReply: Hashable, Sendable {
   package let tag: UInt64
   package let reply: ClientReply
 }
 
-/// What a person who reads the node's log wants to know.
+/// An event to write to the node's log for operators.
 package enum ReplicaEvent: Hashable, Sendable {
   case leading(Term)
   case following(NodeID, Term)
@@ -67,70 +67,69 @@ package enum ReplicaEvent: Hashable, Sendable {
   case wroteSnapshot(LogPosition, bytes: UInt64)
   case installedSnapshot(LogPosition)
   case refusedSnapshot(LogPosition, reason: String)
-  /// The snapshot file is damaged, and is mended from other nodes' files.
-  case mendingSnapshot(LogPosition)
-  case mendedSnapshot(LogPosition, pieces: UInt64)
-  /// So many entries from there on rotted on the disk, and were written anew.
+  /// A corrupt snapshot file is being repaired from peers' copies.
+  case repairSnapshot(LogPosition)
+  case repairedSnapshot(LogPosition, chunks: UInt64)
+  /// `count` corrupt entries starting at this position were rewritten.
   case restoredEntries(LogPosition, count: Int)
   case changedMembership(Membership)
-  case changedLevel(Level)
-  /// This node's state differs from what a quorum has; it waits for another's.
-  case quarantined(Quarantine)
-  /// This node leads and does not get the virtual IP, for this reason. Told again while it lasts.
+  case changedLevel(FeatureLevel)
+  /// This node's state differs from the quorum's, so it waits for a snapshot.
+  case quarantined(StateHashMismatch)
+  /// This leader cannot acquire the virtual IP. Repeated while the problem lasts.
   case lacksAddress(reason: String)
   /// This node is unfit to lead, and a follower is fit.
   case transfersLeadership(reason: String)
 }
 
-/// Why a node must not go on.
-package enum ReplicaFault: Error, Hashable, Sendable {
-  /// No quorum shares a state at this mark: nobody knows what is right.
+/// A fatal error that stops the node.
+package enum ReplicaError: Error, Hashable, Sendable {
+  /// No quorum agrees on the state hash at this snapshot mark.
   case diverged(at: LogIndex)
-  /// The log goes on in ways that this program does not know.
-  case unknownLevel(Level, at: LogIndex)
-  /// This node's disk holds less than it acknowledged. After `WriteAheadLog.forgetPromises` the
-  /// node may begin again on it, at once and by itself.
-  case oldCopy(OldCopy)
+  /// The log requires a feature level that this binary does not support.
+  case unknownLevel(FeatureLevel, at: LogIndex)
+  /// The disk lost acknowledged entries. The node may restart on it immediately after taking a new
+  /// disk incarnation.
+  case diskRolledBack(RolledBackDisk)
 }
 
-/// The members to keep connections to, those among them whom an uncommitted configuration leaves
-/// out.
+/// The members to stay connected to, including those whose removal is not yet committed.
 package struct PeerSet: Hashable, Sendable {
   package let members: SortedMap<NodeID, Member>
   package let configuration: LogIndex
-  /// Who does not understand it cannot take part.
-  package let level: Level
+  /// The cluster's feature level, which every peer must support.
+  package let level: FeatureLevel
 }
 
-/// What must now be done, in the order of these slots.
+/// The actions to perform after a step, in the order of these properties.
 package struct ReplicaEffects: Sendable {
   /// First: a release must be complete before any frame, write or snapshot job below is carried
   /// out, or a successor could claim the address while it is held here.
   package var address: [AddressAction] = []
-  package var frames: [Outbound] = []
-  /// For the storage thread, in this order. The frames above do not wait for it; frames that must
-  /// are kept back by the replica until the answer comes. The frames go first, because a follower's
-  /// sync begins only when they have arrived.
+  package var frames: [OutboundFrame] = []
+  /// Jobs for the storage thread, in order. `frames` need not wait for them, because the replica
+  /// itself holds back frames that do. Frames are sent first so that followers can start syncing
+  /// early.
   package var storage: [StorageJob] = []
-  package var answers: [Answer] = []
-  package var news: [WatchNews] = []
+  package var responses: [TaggedReply] = []
+  package var notifications: [WatchNotification] = []
   package var snapshots: [SnapshotJob] = []
-  package var scans: [Scan] = []
-  /// Whom to connect to, when that has changed.
+  package var scans: [StoreJob] = []
+  /// The new peer set, if it changed.
   package var peers: PeerSet?
-  /// What this host does with service addresses; nothing waits for it.
-  package var services: [ServiceDeed] = []
-  /// All of them, when the table has changed.
-  package var serviceTable: [ServiceEntry]?
-  /// Who may do what, when that has changed.
-  package var rights: RightsTable?
-  /// The entries that became state, where `ReplicaSettings.makesBackups` asks for them.
+  /// Service address actions for this host. No other effect waits for them.
+  package var services: [ServiceAddressAction] = []
+  /// The full service address table, if it changed.
+  package var serviceTable: [ServiceAddressEntry]?
+  /// The users and roles, if they changed.
+  package var permissions: AuthTable?
+  /// The entries applied in this step. Filled only if `ReplicaSettings.makesBackups` is set.
   package var applied: [Entry] = []
   package var events: [ReplicaEvent] = []
-  /// The node has handed over, or has waited long enough: the process may end.
+  /// Whether the process may exit, because the shutdown handover finished or timed out.
   package var stopped = false
   /// The process must end at once, with this reason.
-  package var fault: ReplicaFault?
+  package var error: ReplicaError?
   /// When the replica must be stepped again, at the latest.
   package internal(set) var nextDeadline = Instant.distantFuture
 

@@ -8,87 +8,87 @@ package import RaftTypes
 package import VirtualIP
 package import WriteAheadLog
 
-/// Something that happened to a node; it reaches the replica with the instant at which it did.
+/// An event that drives the replica. It is passed in with the time at which it occurred.
 package enum ReplicaInput: Sendable {
   case frame(PeerFrame, from: NodeID)
-  /// A connection ended, with what had certainly not left on it.
+  /// A peer connection closed.
   case linkLost(NodeID, LinkLoss)
-  /// A connection to this peer told on which disk it is, whether that is the one the configuration
-  /// names or not.
+  /// The disk incarnation from a peer's handshake, whether or not it matches the configuration.
   case peerDisk(NodeID, DiskIncarnation)
-  /// The highest level that this peer and this node both understand.
-  case peerLevel(NodeID, Level)
+  /// The highest feature level that both this peer and this node support.
+  case peerLevel(NodeID, FeatureLevel)
   /// This peer refused a connection, because it does not know this node as a member.
   case rejected(by: NodeID)
-  /// A second process says that it is this member, on the same disk: the one at this address was
-  /// refused, or is why this node was. Repeated while both run.
-  case copyMet(NodeID, at: String)
-  /// A later recovery epoch supersedes this node; nil: none does any more.
-  case superseded(Supersession?)
-  /// Why this node's backups fail; nil: they work again.
-  case backupFault(String?)
-  /// What the host adds to this node's status.
-  indirect case details(NodeDetails, remarks: [String])
+  /// A second process, at this address, uses this member's ID and disk incarnation. Repeated while
+  /// both run.
+  case duplicateNode(NodeID, at: String)
+  /// A later recovery epoch supersedes this node, or no longer does if nil.
+  case superseded(SupersedingEpoch?)
+  /// The reason that backups are failing, or nil once they succeed again.
+  case backupError(String?)
+  /// Host information to include in this node's status.
+  indirect case details(NodeDetails, warnings: [String])
   /// This frame will certainly not reach its peer.
   case unsent(PeerFrame, to: NodeID)
-  /// A client of this node asks; the answer carries the same tag.
+  /// A local client's request. The response carries the same tag.
   case call(ClientCall, tag: UInt64)
-  /// A client of this node follows something; what it hears carries the same tag.
+  /// A local client opens a watch. Its notifications carry the same tag.
   case subscribe(ClientCall, tag: UInt64)
-  /// It has taken what it heard last, and wants the next.
-  case wantsNews(tag: UInt64)
-  /// It wants to hear how far it was told, once that is everything up to now.
-  case wantsProgress(tag: UInt64)
+  /// The watch client is ready for the next notification.
+  case requestNext(tag: UInt64)
+  /// The watch client requests a progress notification once it has caught up.
+  case requestProgress(tag: UInt64)
   case unsubscribe(tag: UInt64)
-  /// What a watch had missed.
-  case changesFound(UInt64, Result<ChangePage, StoreRefusal>)
-  /// The answer to a `Scan`.
-  case scanned(Ticket, ClientReply)
+  /// The result of a background history search for a watch.
+  case changesFound(UInt64, Result<ChangePage, StoreRejection>)
+  /// The result of a read that ran as a `StoreJob`.
+  case scanned(RequestID, ClientReply)
   /// The store after an entry that was applied on another thread.
   indirect case applied(job: UInt64, Store, CommandResult?)
-  /// The answers of the storage thread, in the order of its jobs.
-  case ballotSaved(Ballot)
+  /// Completions from the storage thread, in job order.
+  case hardStateSaved(HardState)
   case logSynced(LogCompletion)
   /// Whether the disk refuses writes for lack of space. The jobs wait; nothing is lost.
   case diskFull(Bool)
   case diskUsage(bytes: UInt64)
-  /// Whether the process has come near the memory that it may take.
-  case memoryShort(Bool)
+  /// Whether the process is close to its memory limit.
+  case memoryLow(Bool)
   /// This node's own snapshot is durable.
   case snapshotWritten(SnapshotDescriptor, bytes: UInt64)
-  /// It could not be written; the next mark tries again.
+  /// The snapshot could not be written. It is retried at the next snapshot mark.
   case snapshotFailed(LogPosition)
-  /// The answer to `SnapshotJob.send`.
+  /// The result of `SnapshotJob.send`.
   case chunkRead(SnapshotChunk, to: NodeID)
-  /// The answer to `SnapshotJob.store`: bytes held so far.
+  /// The result of `SnapshotJob.store`, with the bytes stored so far.
   case chunkStored(LogPosition, received: UInt64)
   /// A received snapshot is complete, verified and durable, and this is its state.
   indirect case snapshotLoaded(SnapshotDescriptor, Store)
   /// This node's own snapshot file of this position was found damaged.
   case snapshotDamaged(LogPosition)
-  /// The record of these entries of one term was found rotten on this node's disk.
+  /// The on-disk record holding these entries, all of one term, is corrupt.
   case recordDamaged(first: LogPosition, last: LogPosition)
-  /// The answer to `SnapshotJob.recall`: those of its entries that could be read, ascending.
-  case recalled(Recall, [Entry])
-  /// The answer to `SnapshotJob.mend`; a whole file comes as `snapshotLoaded` besides.
-  case mending(LogPosition, MendingProgress)
-  /// The answer to `SnapshotJob.readPiece`.
-  case pieceRead(SnapshotPiece, to: NodeID)
+  /// The result of `SnapshotJob.readLog`: the readable entries, in ascending order.
+  case logRead(LogReadRequest, [Entry])
+  /// The result of `SnapshotJob.repair`. A fully repaired file is also reported as
+  /// `snapshotLoaded`.
+  case repair(LogPosition, RepairProgress)
+  /// The result of `SnapshotJob.readChunk`.
+  case repairChunkRead(SnapshotRepairChunk, to: NodeID)
   case address(AddressEvent)
-  /// Why this node could not hold the address if it led, in words for a person: it has no guard,
-  /// say, or its link is down. Nil: nothing is in the way.
-  case addressObstacle(String?)
-  /// Connections through the virtual IP that this node, which holds it, accepted and that ended.
+  /// A human-readable reason that this node cannot hold the virtual IP, such as a missing guard or
+  /// a link that is down. Nil clears it.
+  case addressProblem(String?)
+  /// Connections to the virtual IP that were opened or closed on this node.
   case flows(opened: [Flow], closed: [Flow])
-  /// What the host can enforce is known now, or has changed.
-  case addressTerms(AddressTerms)
-  /// What became of a service address on this host.
-  case service(IPAddress, ServiceEvent)
-  /// For how long beyond a sublease this host might answer for one, whatever becomes of its
-  /// processes.
+  /// The fencing guarantees that the host can enforce were determined or changed.
+  case addressTerms(AddressLeasePolicy)
+  /// A service address changed state on this host.
+  case service(IPAddress, ServiceAddressEvent)
+  /// The longest that this host may keep serving a service address after its sublease expires, even
+  /// if its processes fail.
   case serviceSlack(TimeSpan)
   /// `nextDeadline` may have passed.
   case timePassed
-  /// Hand over what this node leads, then stop.
+  /// Transfers leadership, if held, and then stops.
   case stop
 }

@@ -5,7 +5,7 @@ package import RaftTypes
 package import VirtualIP
 package import WriteAheadLog
 
-/// What a node is told at its start.
+/// A replica's startup configuration.
 package struct ReplicaSettings: Sendable {
   package var id: NodeID
   package var incarnation: DiskIncarnation
@@ -13,25 +13,26 @@ package struct ReplicaSettings: Sendable {
   package var cluster: ClusterID?
   package var consensus: Settings
   package var limits = Limits()
-  /// How much history the cluster keeps while this node leads; all, if it says nothing.
+  /// The history retention applied while this node leads. Unlimited by default.
   package var history = HistoryLimit()
   /// Process id and addresses, for the status that nodes report to each other.
   package var pid: UInt32
   package var clientAddress: String
   package var peerAddress: String
-  /// `address:port` of the virtual IP; nil: none.
+  /// The `address:port` of the virtual IP, if one is configured.
   package var virtualAddress: String?
-  /// On what terms this node may hold it, at the start; nil: never.
-  package var addressTerms: AddressTerms?
+  /// The initial fencing parameters for the virtual IP. Nil if this node never holds it.
+  package var addressTerms: AddressLeasePolicy?
   /// Whether this node may hold service addresses.
   package var servesAddresses = false
-  /// It votes and can be elected, because it may have the only copy of an entry, and then hands
-  /// leadership over.
+  /// A witness votes but does not stay leader. It can be elected, because it may have the only copy
+  /// of an entry, and then transfers leadership.
   package var isWitness = false
-  /// Whether the effects name the entries that were applied.
+  /// Whether applied entries are reported in `ReplicaEffects.applied`.
   package var makesBackups = false
-  /// What superseded the node in an earlier run; `ReplicaInput.superseded` changes it.
-  package var supersession: Supersession?
+  /// The recovery epoch that superseded this node in an earlier run. Updated by
+  /// `ReplicaInput.superseded`.
+  package var supersession: SupersedingEpoch?
 
   package init(
     id: NodeID, incarnation: DiskIncarnation, cluster: ClusterID?, consensus: Settings,
@@ -46,16 +47,15 @@ package struct ReplicaSettings: Sendable {
     self.peerAddress = peerAddress
     self.virtualAddress = virtualAddress
     addressTerms = virtualAddress.map { _ in
-      AddressTerms(.loopback, electionLeast: consensus.electionLeast)
+      AddressLeasePolicy(.loopback, minElectionTimeout: consensus.electionLeast)
     }
   }
 
-  /// How long a call waits for a leader to appear before it is told that there is none: an election
-  /// that succeeds at the third attempt fits.
-  var leaderPatience: TimeSpan { consensus.electionMost * 3 }
-  /// How long a status waits for the other nodes: several round trips, and short enough for a
-  /// person.
-  var statusPatience: TimeSpan { .milliseconds(250) }
+  /// How long a call waits for a leader before it fails. Allows for three election attempts.
+  var leaderTimeout: TimeSpan { consensus.electionMost * 3 }
+  /// How long a status request waits for other nodes: several round trips, but short enough for
+  /// interactive use.
+  var statusTimeout: TimeSpan { .milliseconds(250) }
   /// How long a stopping leader waits for its successor.
-  var stopPatience: TimeSpan { consensus.electionMost * 2 }
+  var stopTimeout: TimeSpan { consensus.electionMost * 2 }
 }

@@ -6,10 +6,10 @@ internal import PeerProtocol
 package import RaftCore
 internal import RaftTypes
 
-/// What the parts of a `Replica` share: consensus, the state machine, the node's condition, and the
-/// clock and output of the current step.
+/// The state shared by the components of a `Replica`: the Raft core, the store, node health, and
+/// the current step's time and effects.
 ///
-/// It is large, so the parts take it `inout` even to read it: anything else may copy it.
+/// It is large, so components take it `inout` even for reading, to avoid copies.
 package struct ReplicaState: Sendable {
   package let settings: ReplicaSettings
   package internal(set) var core: RaftNode
@@ -22,26 +22,26 @@ package struct ReplicaState: Sendable {
   var diskIsHung = false
   /// The latest attempt to write a snapshot failed.
   var hasSnapshotFailed = false
-  var memoryIsShort = false
+  var isMemoryLow = false
   var diskBytes: UInt64 = 0
   /// Authentication is enabled, and the node has had no leader for so long that it may have missed
   /// the revocation of a permission.
-  var isCutOff = false
+  var isIsolated = false
   /// The peers that reject this node as unknown. A removed node may never receive its removal.
   var rejectingPeers: [NodeID] = []
-  /// While a later recovery epoch supersedes this node: the response to what needs a leader.
+  /// The error for requests that need a leader while a later recovery epoch supersedes this node.
   var supersededError: ClientError?
-  /// When a node that was told to stop ends at the latest.
+  /// The shutdown deadline, set once a stop is requested.
   var stopDeadline: Instant?
 
   var now: Instant
   var wallClock = LogTime.zero
-  /// For the next step of consensus.
+  /// Inputs for the next Raft step.
   var queue = ConsensusQueue()
   var effects = ReplicaEffects()
 
-  /// The ticket of proposals that no client waits for; those of requests start at 2^32.
-  static let ownTicket: Ticket = 2
+  /// The ID of proposals that no client waits for. Client request IDs start at 2^32.
+  static let internalRequestID: RequestID = 2
 
   var isStopping: Bool { stopDeadline != nil }
 
@@ -61,8 +61,8 @@ package struct ReplicaState: Sendable {
 
   var otherMembers: [NodeID] { (core.membership?.members.keys ?? []).filter { $0 != settings.id } }
 
-  var stamp: ReplyStamp {
-    ReplyStamp(
+  var header: ReplyHeader {
+    ReplyHeader(
       node: settings.id, term: core.term, index: store.appliedIndex, revision: store.revision)
   }
 
@@ -74,14 +74,14 @@ package struct ReplicaState: Sendable {
   }
 
   mutating func send(_ frame: PeerFrame, to peer: NodeID) {
-    effects.frames.append(Outbound(to: peer, frame: frame))
+    effects.frames.append(OutboundFrame(to: peer, frame: frame))
   }
 
   /// A command of the cluster itself, which needs no permission. It names its caller even while
   /// authentication is disabled, because that may change before it is applied.
   func ownProposal(_ operation: Command.Operation) -> Proposal {
-    let command = Command(operation, caller: store.level > Level(2) ? .cluster : nil)
-    return Proposal(ticket: Self.ownTicket, payload: .command(command.encoded()[...]))
+    let command = Command(operation, caller: store.level > FeatureLevel(2) ? .cluster : nil)
+    return Proposal(ticket: Self.internalRequestID, payload: .command(command.encoded()[...]))
   }
 
   mutating func propose(_ operation: Command.Operation) {
@@ -93,12 +93,12 @@ package struct ReplicaState: Sendable {
 struct ConsensusQueue: Sendable {
   var inputs: [Input] = []
   var proposals: [Proposal] = []
-  var reads: [Ticket] = []
-  var leaseReads: [Ticket] = []
+  var reads: [RequestID] = []
+  var leaseReads: [RequestID] = []
 
   var isEmpty: Bool { inputs.isEmpty && proposals.isEmpty && reads.isEmpty && leaseReads.isEmpty }
 
-  /// - Parameter time: of the proposals; needed only if there are any.
+  /// - Parameter time: The log time for the proposals. Unused if there are none.
   mutating func take(proposingAt time: LogTime) -> [Input] {
     var batch = inputs
     inputs.removeAll(keepingCapacity: true)

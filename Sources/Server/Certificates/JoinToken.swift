@@ -2,47 +2,47 @@ internal import Crypto
 package import FoundationEssentials
 internal import Glibc
 
-/// What lets one machine into a cluster: where to ask, whom to trust there, and a secret that is
-/// good for one use within an hour.
+/// Lets one host join a cluster: a member's endpoint, the CA fingerprint, and a single-use secret
+/// valid for an hour.
 package struct JoinToken: Hashable, Sendable {
-  /// `host:port` of the node that made it.
-  package let place: String
-  /// Of the cluster's authority.
+  /// The `host:port` of the node that issued the token.
+  package let endpoint: String
+  /// The SHA-256 fingerprint of the cluster's CA.
   package let fingerprint: [UInt8]
   package let secret: [UInt8]
 
   private static let fingerprintBytes = 32
   private static let secretBytes = 16
 
-  init(place: String, fingerprint: [UInt8]) {
-    var chance = SystemRandomNumberGenerator()
-    self.place = place
+  init(endpoint: String, fingerprint: [UInt8]) {
+    var random = SystemRandomNumberGenerator()
+    self.endpoint = endpoint
     self.fingerprint = fingerprint
-    secret = (0..<Self.secretBytes).map { _ in .random(in: .min ... .max, using: &chance) }
+    secret = (0..<Self.secretBytes).map { _ in .random(in: .min ... .max, using: &random) }
   }
 
-  /// Reads what `text` wrote; nil for anything else.
+  /// Parses the `text` form. Returns nil if it is malformed.
   package init?(_ text: String) {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
     guard parts.count == 2, !parts[0].isEmpty, let bytes = Self.bytes(parts[1]),
       bytes.count == Self.fingerprintBytes + Self.secretBytes
     else { return nil }
-    place = String(parts[0])
+    endpoint = String(parts[0])
     fingerprint = Array(bytes.prefix(Self.fingerprintBytes))
     secret = Array(bytes.suffix(Self.secretBytes))
   }
 
-  /// One word for a command line.
-  package var text: String { "\(place)/\(Self.text(fingerprint + secret))" }
+  /// The token as a single command-line argument.
+  package var text: String { "\(endpoint)/\(Self.text(fingerprint + secret))" }
 
   package var secretText: String { Self.text(secret) }
 
-  /// Nil when it is none.
+  /// Decodes a secret. Returns nil if it is malformed.
   package static func secret(_ text: String) -> [UInt8]? {
     bytes(text[...]).flatMap { $0.count == secretBytes ? $0 : nil }
   }
 
-  // As in URLs (RFC 4648, section 5), without padding.
+  // Base64url (RFC 4648, section 5), without padding.
   private static func text(_ bytes: [UInt8]) -> String {
     String(
       Data(bytes).base64EncodedString().compactMap { character in
@@ -61,50 +61,51 @@ package struct JoinToken: Hashable, Sendable {
     return Data(base64Encoded: plain + padding).map { Array($0) }
   }
 
-  /// The authority's certificate in PEM, if it is among those that a node has shown (in DER).
-  package func authority(among shown: [[UInt8]]) -> String? {
-    shown.first { Array(SHA256.hash(data: $0)) == fingerprint }.flatMap {
+  /// Finds the CA among the DER certificates that a node presented, and returns it in PEM.
+  package func ca(among presented: [[UInt8]]) -> String? {
+    presented.first { Array(SHA256.hash(data: $0)) == fingerprint }.flatMap {
       let text = Data($0).base64EncodedString(options: .lineLength64Characters)
       return "-----BEGIN CERTIFICATE-----\n\(text)\n-----END CERTIFICATE-----\n"
     }
   }
 }
 
-/// Tokens are files that are named after the hash of their secret. To remove such a file is to use
-/// the token, and the kernel lets one of many succeed.
-extension CertificateFolder {
+/// Each token is a file named after the hash of its secret. Redeeming it unlinks the file, so only
+/// one of several concurrent attempts succeeds.
+extension CertificateDirectory {
   private var tokens: String { path + "/tokens" }
 
-  /// Makes one for the node of that number.
-  /// - Parameter place: `host:port` where this node answers clients.
+  /// Creates a join token for a node ID.
+  /// - Parameter endpoint: this node's client `host:port`.
   package func makeToken(
-    for node: UInt64, at place: String, _ now: Date
-  ) throws(CertificateFault) -> JoinToken {
-    guard let authority = try authority() else {
-      throw CertificateFault(
+    for node: UInt64, at endpoint: String, _ now: Date
+  ) throws(CertificateManagementError) -> JoinToken {
+    guard let ca = try ca() else {
+      throw CertificateManagementError(
         "\(path) does not contain the CA's key: run this command on another member")
     }
     try SecretFile.makeDirectory(tokens)
     for (name, token) in try outstanding() where token.end < now { unlink("\(tokens)/\(name)") }
-    let token = JoinToken(place: place, fingerprint: try authority.fingerprint)
-    let end = Int64((now + Limits.tokenLife).timeIntervalSince1970)
+    let token = JoinToken(endpoint: endpoint, fingerprint: try ca.fingerprint)
+    let expiry = Int64((now + Limits.tokenValidity).timeIntervalSince1970)
     try SecretFile.write(
-      "\(node) \(end)\n", to: "\(tokens)/\(Self.name(token.secret))", isSecret: true)
+      "\(node) \(expiry)\n", to: "\(tokens)/\(Self.name(token.secret))", isSecret: true)
     return token
   }
 
-  func revokeTokens() throws(CertificateFault) {
+  func revokeTokens() throws(CertificateManagementError) {
     for (name, _) in try outstanding() { unlink("\(tokens)/\(name)") }
   }
 
-  /// Numbers of nodes that may still come.
-  package func expected(at now: Date) throws(CertificateFault) -> [UInt64] {
+  /// The IDs of nodes with an unused, unexpired token.
+  package func pendingNodeIDs(at now: Date) throws(CertificateManagementError) -> [UInt64] {
     try outstanding().filter { $0.token.end >= now }.map(\.token.node)
   }
 
-  /// Uses a token up.
-  /// - Returns: the number of the node that it was made for; nil when it is no good any more.
-  package func redeem(_ secret: [UInt8], at now: Date) throws(CertificateFault) -> UInt64? {
+  /// Consumes a token.
+  /// - Returns: its node ID, or nil if it is unknown, used or expired.
+  package func redeem(_ secret: [UInt8], at now: Date) throws(CertificateManagementError) -> UInt64?
+  {
     let file = "\(tokens)/\(Self.name(secret))"
     guard let token = try Self.token(in: file), unlink(file) == 0, token.end >= now else {
       return nil
@@ -116,16 +117,18 @@ extension CertificateFolder {
     SHA256.hash(data: secret).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
   }
 
-  private static func token(in file: String) throws(CertificateFault) -> (node: UInt64, end: Date)?
-  {
-    let words = try SecretFile.read(file, isSecret: true)?.split(whereSeparator: \.isWhitespace)
-    guard let words, words.count == 2, let node = UInt64(words[0]), let end = Int64(words[1]) else {
+  private static func token(in file: String) throws(CertificateManagementError) -> (
+    node: UInt64, end: Date
+  )? {
+    let fields = try SecretFile.read(file, isSecret: true)?.split(whereSeparator: \.isWhitespace)
+    guard let fields, fields.count == 2, let node = UInt64(fields[0]), let expiry = Int64(fields[1])
+    else {
       return nil
     }
-    return (node, Date(timeIntervalSince1970: TimeInterval(end)))
+    return (node, Date(timeIntervalSince1970: TimeInterval(expiry)))
   }
 
-  private func outstanding() throws(CertificateFault) -> [(
+  private func outstanding() throws(CertificateManagementError) -> [(
     name: String, token: (node: UInt64, end: Date)
   )] {
     guard let directory = opendir(tokens) else { return [] }

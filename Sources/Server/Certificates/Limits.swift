@@ -1,32 +1,31 @@
 package import FoundationEssentials
 
-/// How long certificates are valid, and what is read of them at most.
+/// Certificate validity periods and size limits.
 package enum Limits {
   static let day: TimeInterval = 86_400
 
-  /// As long as a cluster may live without anybody thinking of it.
-  static let authorityLife: TimeInterval = 20 * 365 * day
+  /// Long enough that an unattended cluster never outlives its CA.
+  static let caValidity: TimeInterval = 20 * 365 * day
 
-  /// Short enough that a stolen certificate ends by itself, long enough that a node which was
-  /// switched off for a season comes back.
-  static let nodeLife: TimeInterval = 180 * day
+  /// Short enough to limit the use of a stolen certificate, long enough for a node to be offline
+  /// for months.
+  static let nodeValidity: TimeInterval = 180 * day
 
-  /// A node makes itself a new certificate when the old one has so long left: a node whose clock or
-  /// disk is in trouble has two months to say so.
-  static let renewal: TimeInterval = 60 * day
+  /// A node renews its certificate this long before expiry, leaving two months to fix a clock or
+  /// disk problem.
+  static let renewalWindow: TimeInterval = 60 * day
 
-  /// Certificates that the node cannot renew are announced from here on.
-  package static let announcement: TimeInterval = 30 * day
+  /// How long before expiry the node warns about certificates that it cannot renew.
+  package static let expiryWarningWindow: TimeInterval = 30 * day
 
-  /// The clocks of two machines may differ by so much.
-  static let clockDifference: TimeInterval = 3600
+  static let maxClockSkew: TimeInterval = 3600
 
-  /// Bytes of a file of certificates or keys: a chain has some thousand.
+  /// The maximum size of a certificate or key file. A typical chain is a few KiB.
   static let fileBytes = 1 << 20
 
   /// Names that a renewed certificate takes over from its predecessor.
   static let inheritedNames = 32
 
-  /// For how long somebody may join with a token.
-  package static let tokenLife: TimeInterval = 3600
+  /// How long a join token is valid.
+  package static let tokenValidity: TimeInterval = 3600
 }

@@ -2,9 +2,11 @@ internal import Glibc
 
 /// Reads and writes the small files of certificates and keys.
 package enum SecretFile {
-  /// The text of a file; nil when there is none.
-  /// - Parameter isSecret: refuses one that others may read.
-  package static func read(_ path: String, isSecret: Bool) throws(CertificateFault) -> String? {
+  /// The file's text, or nil if it does not exist.
+  /// - Parameter isSecret: rejects a file that other users can read.
+  package static func read(_ path: String, isSecret: Bool) throws(CertificateManagementError)
+    -> String?
+  {
     let file = open(path, O_RDONLY | O_CLOEXEC)
     guard file >= 0 else {
       if errno == ENOENT { return nil }
@@ -14,7 +16,7 @@ package enum SecretFile {
     var status = stat()
     guard fstat(file, &status) == 0 else { throw failure("cannot read \(path)") }
     guard status.st_mode & S_IFMT == S_IFREG, status.st_size <= Limits.fileBytes else {
-      throw CertificateFault(
+      throw CertificateManagementError(
         """
         \(path) is not a key or certificate file: expected a regular file of at most \
         \(Limits.fileBytes) bytes
@@ -23,7 +25,7 @@ package enum SecretFile {
     }
     guard !isSecret || isPrivate(status) else {
       let mode = String(status.st_mode & 0o777, radix: 8)
-      throw CertificateFault(
+      throw CertificateManagementError(
         "private key \(path) is readable by other users (mode \(mode)); run chmod 600 \(path)")
     }
     var bytes = [UInt8](repeating: 0, count: Int(status.st_size))
@@ -48,17 +50,17 @@ package enum SecretFile {
     return (groups.prefix(Int(max(0, count))) + [getegid()]).contains(status.st_gid)
   }
 
-  /// Replaces a file as a whole. It belongs to whom its directory belongs to: root may write for
-  /// the user that a node runs as.
+  /// Replaces a file atomically. It gets its directory's owner, so that root can write on behalf of
+  /// the node's user.
   package static func write(
     _ text: String, to path: String, isSecret: Bool
-  ) throws(CertificateFault) {
+  ) throws(CertificateManagementError) {
     let partial = path + ".partial"
     unlink(partial)
     let file = open(partial, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, isSecret ? 0o600 : 0o644)
     guard file >= 0 else { throw failure("cannot write \(partial)") }
     defer { close(file) }
-    follow(path, file)
+    inheritOwner(path, file)
     let bytes = Array(text.utf8)
     guard Glibc.write(file, bytes, bytes.count) == bytes.count, fsync(file) == 0,
       rename(partial, path) == 0
@@ -66,7 +68,7 @@ package enum SecretFile {
   }
 
   /// Makes a directory that its owner alone may enter.
-  package static func makeDirectory(_ path: String) throws(CertificateFault) {
+  package static func makeDirectory(_ path: String) throws(CertificateManagementError) {
     if mkdir(path, 0o700) != 0 {
       guard errno == EEXIST else { throw failure("cannot create \(path)") }
       return
@@ -74,19 +76,19 @@ package enum SecretFile {
     let file = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard file >= 0 else { throw failure("cannot open \(path)") }
     defer { close(file) }
-    follow(path, file)
+    inheritOwner(path, file)
   }
 
-  /// What root makes in somebody's directory is that somebody's. A system that has no such user, as
-  /// some containers, does not let it: who runs there needs no help.
-  private static func follow(_ path: String, _ file: Int32) {
+  /// As root, gives a new file its parent directory's owner. Failure is ignored: some containers
+  /// have no such user and need no change.
+  private static func inheritOwner(_ path: String, _ file: Int32) {
     let parent = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
     var status = stat()
     guard geteuid() == 0, stat(parent, &status) == 0 else { return }
     _ = fchown(file, status.st_uid, status.st_gid)
   }
 
-  static func failure(_ what: String) -> CertificateFault {
-    CertificateFault("\(what): \(String(cString: strerror(errno)))")
+  static func failure(_ context: String) -> CertificateManagementError {
+    CertificateManagementError("\(context): \(String(cString: strerror(errno)))")
   }
 }

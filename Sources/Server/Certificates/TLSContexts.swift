@@ -1,44 +1,48 @@
 internal import NIOSSL
 internal import X509
 
-/// What the files say, for NIOSSL. Connections that began earlier keep theirs.
+/// The NIOSSL contexts built from a node's certificates. Existing connections keep their old
+/// context.
 struct TLSContexts: Sendable {
-  /// Between members, in both directions.
-  struct Members: Sendable {
-    let answering: NIOSSLContext
-    let dialing: NIOSSLContext
+  /// The contexts for incoming and outgoing peer connections.
+  struct PeerContexts: Sendable {
+    let server: NIOSSLContext
+    let client: NIOSSLContext
   }
 
   let clients: NIOSSLContext
-  /// For clients that ask for `Authority.clusterName`; nil if `clients` serves them as well.
+  /// For clients that request `CertificateAuthority.clusterName`; nil if `clients` serves them too.
   let administrators: NIOSSLContext?
-  /// Nil where there is no authority of the cluster.
-  let members: Members?
+  /// Nil if the cluster has no CA.
+  let members: PeerContexts?
 
-  init(_ contents: TLSContents, asking: TLSWishes.Asking) throws(CertificateFault) {
-    let own = contents.shown == contents.node && asking == .optional ? nil : contents.node
-    (clients, administrators, members) = try CertificateFault.naming(
+  init(_ contents: LoadedCertificates, clientAuth: TLSOptions.ClientAuthMode)
+    throws(CertificateManagementError)
+  {
+    let own = contents.presented == contents.node && clientAuth == .optional ? nil : contents.node
+    (clients, administrators, members) = try CertificateManagementError.withContext(
       "cannot load the certificates and keys; check the files in tls.certificate, tls.key and "
         + "tls.users"
     ) {
       (
-        try Self.clients(contents, showing: contents.shown, asking),
-        try own.map { try Self.clients(contents, showing: $0, .optional) },
-        try contents.node.map { try Self.members($0, contents.authority) }
+        try Self.clients(contents, presenting: contents.presented, clientAuth),
+        try own.map { try Self.clients(contents, presenting: $0, .optional) },
+        try contents.node.map { try Self.members($0, contents.ca) }
       )
     }
   }
 
   private static func clients(
-    _ contents: TLSContents, showing shown: KeyedCertificate, _ asking: TLSWishes.Asking
+    _ contents: LoadedCertificates, presenting presented: CertificateKeyPair,
+    _ clientAuth: TLSOptions.ClientAuthMode
   ) throws -> NIOSSLContext {
-    let (own, key) = try shown.sources()
-    // With the authority, so that a machine that joins can recognise it by its fingerprint.
-    let chain = shown == contents.node ? try own + sources(contents.authority) : own
+    let (own, key) = try presented.sources()
+    // Include the CA, so that a joining host can recognize it by its fingerprint.
+    let chain = presented == contents.node ? try own + sources(contents.ca) : own
     var settings = TLSConfiguration.makeServerConfiguration(
       certificateChain: chain, privateKey: key)
     settings.minimumTLSVersion = .tlsv12
-    // Who speaks both gets the first, which has all routes; clients of gRPC offer the second alone.
+    // Prefer HTTP/1.1, which serves all routes. gRPC clients offer only h2.
     settings.applicationProtocols = ["http/1.1", "h2"]
     // So that browsers offer only certificates that this node takes.
     settings.sendCANameList = true
@@ -49,16 +53,16 @@ struct TLSContexts: Sendable {
       .rsaPkcs1Sha512, .rsaPkcs1Sha1,
     ]
     let signers =
-      try contents.authority.map { try $0.derBytes }
-      + TrustedAuthority.selfIssued(contents.userAuthority)
-    switch asking {
+      try contents.ca.map { try $0.derBytes }
+      + CACertificate.selfIssued(contents.userCA)
+    switch clientAuth {
     case .optional where signers.isEmpty, .no: settings.certificateVerification = .none
     case .optional:
       settings.certificateVerification = .optionalVerification
       settings.trustRoots = try trust(signers)
     case .required:
       guard !signers.isEmpty else {
-        throw CertificateFault(
+        throw CertificateManagementError(
           "tls.ask is set to required, but there is no CA for client certificates: set tls.users")
       }
       settings.certificateVerification = .noHostnameVerification
@@ -68,25 +72,25 @@ struct TLSContexts: Sendable {
   }
 
   private static func members(
-    _ own: KeyedCertificate, _ authority: [Certificate]
-  ) throws -> Members {
+    _ own: CertificateKeyPair, _ ca: [Certificate]
+  ) throws -> PeerContexts {
     let (chain, key) = try own.sources()
-    let authority = try authority.map { try $0.derBytes }
-    // A certificate names a node, wherever that one is: its name is compared, not its address.
-    var answering = TLSConfiguration.makeServerConfiguration(
+    let ca = try ca.map { try $0.derBytes }
+    // Peers are verified by the node ID in their certificate, not by host name.
+    var server = TLSConfiguration.makeServerConfiguration(
       certificateChain: chain, privateKey: key)
-    answering.minimumTLSVersion = .tlsv13
-    answering.certificateVerification = .noHostnameVerification
-    answering.trustRoots = try trust(authority)
-    var dialing = TLSConfiguration.makeClientConfiguration()
-    dialing.minimumTLSVersion = .tlsv13
-    dialing.certificateVerification = .noHostnameVerification
-    dialing.trustRoots = try trust(authority)
-    dialing.certificateChain = chain
-    dialing.privateKey = key
-    return Members(
-      answering: try NIOSSLContext(configuration: answering),
-      dialing: try NIOSSLContext(configuration: dialing))
+    server.minimumTLSVersion = .tlsv13
+    server.certificateVerification = .noHostnameVerification
+    server.trustRoots = try trust(ca)
+    var client = TLSConfiguration.makeClientConfiguration()
+    client.minimumTLSVersion = .tlsv13
+    client.certificateVerification = .noHostnameVerification
+    client.trustRoots = try trust(ca)
+    client.certificateChain = chain
+    client.privateKey = key
+    return PeerContexts(
+      server: try NIOSSLContext(configuration: server),
+      client: try NIOSSLContext(configuration: client))
   }
 
   private static func sources(

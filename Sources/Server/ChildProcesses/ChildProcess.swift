@@ -14,11 +14,13 @@ package final class ChildProcess: Sendable {
   }
 
   package let pid: Int32
-  /// Set once the process is reaped: from then on its pid may be another's.
+  /// Set once the process is reaped, after which its pid may be reused.
   private let status = Mutex<ExitStatus?>(nil)
 
-  /// - Parameter log: the file to which both outputs are appended; nil: they are inherited.
-  package init(_ invocation: Invocation, as role: Role, log: String? = nil) throws(SpawnError) {
+  /// - Parameter log: the file to which stdout and stderr are appended. If nil, they are inherited.
+  package init(_ invocation: ProcessInvocation, as role: Role, log: String? = nil)
+    throws(SpawnError)
+  {
     func opened(_ path: String, _ flags: Int32) throws(SpawnError) -> Int32 {
       let descriptor = open(path, flags | O_CLOEXEC, 0o644)
       guard descriptor >= 0 else { throw SpawnError(invocation, errno, opening: path) }

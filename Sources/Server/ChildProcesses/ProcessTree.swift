@@ -9,9 +9,9 @@ internal import Synchronization
 /// process is stopped, and as soon as this process dies or drops this value. It is forked without
 /// exec, which suits kvctl but not a process with a large heap.
 package final class ProcessTree: Sendable {
-  /// What is known of the tree.
+  /// The state last reported by the supervisor.
   package struct State: Sendable {
-    /// Of the command itself; nil while it runs.
+    /// The exit status of the command itself, or nil while it runs.
     package var exitStatus: ExitStatus?
     /// The deadline passed while the command was running.
     package var hasExpired = false
@@ -20,17 +20,17 @@ package final class ProcessTree: Sendable {
     /// The supervisor was killed. That kills the command, but its descendants are out of reach.
     package var isAbandoned = false
 
-    /// Until this is false, the supervisor has not been reaped, and its pid is its own.
+    /// While true, the supervisor has not been reaped, so its pid is still valid.
     fileprivate var isSupervised: Bool { !isGone && !isAbandoned }
   }
 
   private let supervisor: Int32
   private let control: Int32
-  private let known = Mutex(State())
+  private let cachedState = Mutex(State())
 
   /// Returns once the command runs.
   package init(
-    _ invocation: Invocation, deadline: ContinuousClock.Instant? = nil
+    _ invocation: ProcessInvocation, deadline: ContinuousClock.Instant? = nil
   ) throws(SpawnError) {
     var (supervisor, control): (Int32, Int32) = (0, -1)
     try invocation.withPlan { plan in
@@ -49,7 +49,7 @@ package final class ProcessTree: Sendable {
 
   deinit {
     close(control)
-    if known.withLock(\.isSupervised) { child_reap(supervisor) }
+    if cachedState.withLock(\.isSupervised) { child_reap(supervisor) }
   }
 
   /// Signals every process of the tree. SIGKILL is repeated until none is left.
@@ -67,9 +67,8 @@ package final class ProcessTree: Sendable {
     request(child_request(signal: 0, command_signal: 0, deadline: Self.bootTime(deadline)))
   }
 
-  /// The current state.
   package var state: State {
-    known.withLock { state in
+    cachedState.withLock { state in
       while state.isSupervised, isReadable(within: .zero) {
         if let report = Self.receive(from: control) {
           if report.has_exited { state.exitStatus = ExitStatus(waitStatus: report.status) }
@@ -94,8 +93,8 @@ package final class ProcessTree: Sendable {
   }
 
   private func request(_ request: child_request) {
-    // In case somebody stopped it.
-    known.withLock { if $0.isSupervised { kill(supervisor, SIGCONT) } }
+    // Resume the supervisor in case it was stopped.
+    cachedState.withLock { if $0.isSupervised { kill(supervisor, SIGCONT) } }
     _ = withUnsafeBytes(of: request) {
       send(control, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
     }

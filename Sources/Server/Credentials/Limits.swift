@@ -5,19 +5,19 @@ enum Limits {
   /// 0.2 s of a processor (OWASP, Password Storage Cheat Sheet).
   static let cost: UInt8 = 14
   static let passes: UInt8 = 5
-  /// What a record may ask of a node at most: 64 MiB.
-  static let costMost: UInt8 = 16
-  static let passesMost: UInt8 = 16
+  /// The highest scrypt cost accepted from a password record: 64 MiB.
+  static let maxCost: UInt8 = 16
+  static let maxPasses: UInt8 = 16
   /// Different passwords that wait to be hashed: with one thread, the last waits for about a
   /// minute.
-  static let waiting = 256
-  /// Each takes 16 MiB while it hashes.
+  static let maxQueuedHashes = 256
+  /// Each hashing thread uses 16 MiB.
   static let hashThreads = 4
-  /// Proofs that are remembered, some 200 bytes each, and for how long. A new password ends them
-  /// before their time.
-  static let remembered = 10_000
-  static let memory = TimeAmount.minutes(5)
-  /// How long a token lets its bearer in: a working day.
+  /// Verified credentials to cache, at about 200 bytes each. A password change invalidates them
+  /// early.
+  static let cacheCapacity = 10_000
+  static let cacheLifetime = TimeAmount.minutes(5)
+  /// A token is valid for a working day.
   static let tokenMilliseconds: UInt64 = 12 * 3_600_000
   /// Longest password and token, in bytes.
   static let password = 1024

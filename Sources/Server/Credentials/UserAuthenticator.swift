@@ -13,26 +13,25 @@ package import NIOCore
 /// Results are cached for some minutes under a keyed hash of the credential. They hold only while
 /// the user's entry is unchanged, so a new password takes effect at once.
 package final class UserAuthenticator: Authenticator {
-  /// A password that was right.
-  private struct Login {
-    let entry: RightsTable.Entry
+  private struct CachedLogin {
+    let entry: AuthTable.Entry
     let token: AccessToken
     let cachedUntil: UInt64
   }
 
   private struct Waiter {
     let isWanted: () -> Bool
-    let completion: Completion<Login>
+    let completion: Completion<CachedLogin>
   }
 
-  private let queue: HashQueue
+  private let queue: PasswordHashQueue
   private let secret = SymmetricKey(size: .bits256)
   private let strength: (cost: UInt8, passes: UInt8)
   private let clock: () -> UInt64
-  private var rights: RightsTable?
-  private var logins: [Data: Login] = [:]
+  private var permissions: AuthTable?
+  private var logins: [Data: CachedLogin] = [:]
   /// Tokens whose signature was verified.
-  private var tokens: [Data: Token] = [:]
+  private var tokens: [Data: BearerToken] = [:]
   /// Clients that start together bring the same password, which is hashed once for all of them.
   private var waiters: [Data: [Waiter]] = [:]
   package private(set) var generation: UInt64 = 0
@@ -44,45 +43,41 @@ package final class UserAuthenticator: Authenticator {
     on loop: any EventLoop, strength: (cost: UInt8, passes: UInt8)? = nil,
     clock: @escaping () -> UInt64
   ) {
-    queue = HashQueue(on: loop)
+    queue = PasswordHashQueue(on: loop)
     self.strength = strength ?? (Limits.cost, Limits.passes)
     self.clock = clock
   }
 
-  /// Takes the users as they are now.
-  package func update(_ rights: RightsTable) {
-    self.rights = rights
+  /// Replaces the user table.
+  package func update(_ permissions: AuthTable) {
+    self.permissions = permissions
     generation += 1
   }
 
-  /// Ends its threads.
+  /// Stops the hashing threads.
   package func stop() {
     queue.stop()
     waiters = [:]
   }
 
-  /// See `Authenticator`.
-  package func isRoot(_ caller: Caller) -> Bool { rights?.isRoot(caller) ?? false }
-  package func hasUser(_ name: String) -> Bool { rights?.entry(of: name) != nil }
+  package func isRoot(_ caller: Caller) -> Bool { permissions?.isRoot(caller) ?? false }
+  package func hasUser(_ name: String) -> Bool { permissions?.entry(of: name) != nil }
 
-  /// See `Authenticator`.
   package func password(of user: String) -> (record: PasswordRecord, number: UInt64)? {
-    guard let entry = rights?.entry(of: user), let record = entry.password else { return nil }
+    guard let entry = permissions?.entry(of: user), let record = entry.password else { return nil }
     return (record, entry.number)
   }
 
-  /// See `Authenticator`.
   package func claimedUser(in credential: Credential) -> String? {
     switch credential {
     case .certificate(let name): name
-    case .token(let text): Token.read(text)?.token.user
+    case .token(let text): BearerToken.read(text)?.token.user
     case .basic(let text): Self.split(text)?.user
     }
   }
 
-  /// See `Authenticator`.
   package func identify(
-    _ credential: Credential, isWanted: @escaping () -> Bool,
+    _ credential: Credential, isStillNeeded isWanted: @escaping () -> Bool,
     _ completion: @escaping Completion<Caller>
   ) {
     switch credential {
@@ -99,17 +94,15 @@ package final class UserAuthenticator: Authenticator {
     }
   }
 
-  /// See `Authenticator`.
   package func logIn(
-    _ user: String, password: Bytes, isWanted: @escaping () -> Bool,
+    _ user: String, password: Bytes, isStillNeeded isWanted: @escaping () -> Bool,
     _ completion: @escaping Completion<AccessToken>
   ) {
     verify(user, password, needsToken: true, isWanted) { completion($0.map(\.token)) }
   }
 
-  /// See `Authenticator`.
   package func hash(
-    _ password: Bytes, isWanted: @escaping () -> Bool,
+    _ password: Bytes, isStillNeeded isWanted: @escaping () -> Bool,
     _ completion: @escaping Completion<PasswordRecord>
   ) {
     guard (1...Limits.password).contains(password.count) else {
@@ -124,26 +117,26 @@ package final class UserAuthenticator: Authenticator {
 
   private func verify(token text: Bytes) -> Result<Caller, ClientError> {
     let digest = digest(text)
-    if tokens[digest] == nil, let (token, message, signature) = Token.read(text),
-      let entry = rights?.entry(of: token.user), entry.number == token.password,
+    if tokens[digest] == nil, let (token, message, signature) = BearerToken.read(text),
+      let entry = permissions?.entry(of: token.user), entry.number == token.passwordVersion,
       entry.password?.verifies(signature, of: message) == true
     {
-      if tokens.count >= Limits.remembered { tokens.removeAll(keepingCapacity: true) }
+      if tokens.count >= Limits.cacheCapacity { tokens.removeAll(keepingCapacity: true) }
       tokens[digest] = token
     }
-    guard let token = tokens[digest], token.end > clock(),
-      let entry = rights?.entry(of: token.user), entry.number == token.password,
-      entry.changed == token.rights
+    guard let token = tokens[digest], token.expiry > clock(),
+      let entry = permissions?.entry(of: token.user), entry.number == token.passwordVersion,
+      entry.changed == token.permissionsVersion
     else { return .failure(.badToken) }
-    return .success(.user(token.user, password: token.password))
+    return .success(.user(token.user, password: token.passwordVersion))
   }
 
   /// - Parameter needsToken: a cached login serves only if its token is still valid.
   private func verify(
     _ user: String, _ password: Bytes, needsToken: Bool, _ isWanted: @escaping () -> Bool,
-    _ completion: @escaping Completion<Login>
+    _ completion: @escaping Completion<CachedLogin>
   ) {
-    let entry = rights?.entry(of: user)
+    let entry = permissions?.entry(of: user)
     let prefix = "\(entry?.number ?? 0):\(user.utf8.count):\(user)"
     let digest = digest(Array(prefix.utf8)[...] + password)
     if let login = logins[digest], login.cachedUntil > clock(), !needsToken || login.entry == entry
@@ -153,15 +146,15 @@ package final class UserAuthenticator: Authenticator {
     waiters[digest, default: []].append(Waiter(isWanted: isWanted, completion: completion))
     guard waiters[digest]?.count == 1 else { return }
     let isAnyWanted = { self.waiters[digest]?.contains { $0.isWanted() } ?? false }
-    queue.run(isWanted: isAnyWanted) { [strength] () -> SecretKey? in
+    queue.run(isWanted: isAnyWanted) { [strength] () -> PasswordDerivedKey? in
       if let record = entry?.password { return record.key(of: password) }
-      // As slow as for a user who exists, so that nobody can tell the difference.
-      _ = SecretKey(password, salt: [0], cost: strength.cost, passes: strength.passes)
+      // Take as long as for an existing user, so that timing does not reveal user names.
+      _ = PasswordDerivedKey(password, salt: [0], cost: strength.cost, passes: strength.passes)
       return nil
     } completion: { [self] hashed in
       let result = hashed.flatMap { login(of: user, checked: entry, with: $0) }
       if case .success(let login) = result {
-        if logins.count >= Limits.remembered { logins.removeAll(keepingCapacity: true) }
+        if logins.count >= Limits.cacheCapacity { logins.removeAll(keepingCapacity: true) }
         logins[digest] = login
       }
       for waiter in waiters.removeValue(forKey: digest) ?? [] { waiter.completion(result) }
@@ -169,19 +162,20 @@ package final class UserAuthenticator: Authenticator {
   }
 
   private func login(
-    of user: String, checked: RightsTable.Entry?, with key: SecretKey?
-  ) -> Result<Login, ClientError> {
+    of user: String, checked: AuthTable.Entry?, with key: PasswordDerivedKey?
+  ) -> Result<CachedLogin, ClientError> {
     // The password may have changed while it was hashed.
-    guard let key, let entry = rights?.entry(of: user), entry.number == checked?.number else {
+    guard let key, let entry = permissions?.entry(of: user), entry.number == checked?.number else {
       return .failure(.wrongPassword)
     }
     let expiry = clock() + Limits.tokenMilliseconds
-    let token = Token(user: user, password: entry.number, rights: entry.changed, end: expiry)
+    let token = BearerToken(
+      user: user, passwordVersion: entry.number, permissionsVersion: entry.changed, expiry: expiry)
     guard let text = token.signed(by: key) else { return .failure(.wrongPassword) }
     return .success(
-      Login(
+      CachedLogin(
         entry: entry, token: AccessToken(text: text, expiry: expiry),
-        cachedUntil: clock() + UInt64(Limits.memory.nanoseconds / 1_000_000)))
+        cachedUntil: clock() + UInt64(Limits.cacheLifetime.nanoseconds / 1_000_000)))
   }
 
   private static func split(_ text: Bytes) -> (user: String, password: Bytes)? {

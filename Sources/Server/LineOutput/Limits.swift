@@ -1,12 +1,11 @@
-/// The bounds of the lines that wait to be written.
 enum Limits {
-  /// Bytes that wait: some 8,000 lines of 130 bytes, which is what a node logs in days, or a node
-  /// in trouble in minutes. Every line takes its own bytes, so that this bounds the lines as well.
+  /// The queue capacity: about 8,000 lines of 130 bytes, which a healthy node logs in days and a
+  /// failing one in minutes.
   static let queueBytes = 1 << 20
-  /// PIPE_BUF: as much goes into a pipe in one piece, and no line of another process into a line of
-  /// it (pipe(7)).
-  static let pieceBytes = 4096
-  /// How long the end of the process waits for the reader. A slow one takes some milliseconds, and
-  /// a restart must not wait for one that sleeps.
-  static let patienceInMilliseconds = 1000
+  /// PIPE_BUF. Writes up to this size are atomic, so lines from different processes do not
+  /// interleave (pipe(7)).
+  static let chunkBytes = 4096
+  /// How long an exiting process waits for the log reader. A slow reader needs milliseconds, and a
+  /// stalled one must not delay a restart.
+  static let timeoutInMilliseconds = 1000
 }

@@ -41,7 +41,7 @@ extension ConfigurationFile {
         file = edited
         continue
       }
-      // A section may stand only once, so further keys of one that exists are written with dots.
+      // A section may appear only once, so new keys of an existing section use dotted names.
       let isNested = key.section != key.rawValue && !hasSection(key.section)
       if isNested, open != key.section { added += "\(key.section):\n" }
       open = isNested ? key.section : ""

@@ -1,7 +1,7 @@
 internal import Foundation
 internal import Yams
 
-/// A parsed node.yaml. Values are kept as written: YAML's types do not apply, so `on` stays a word.
+/// A parsed node.yaml. YAML's types are not applied, so a value such as `on` stays a string.
 package struct ConfigurationFile {
   /// The name of the file in a node's directory.
   package static let name = "node.yaml"
@@ -12,7 +12,7 @@ package struct ConfigurationFile {
   let entries: [(key: String, value: Yams.Node)]
   private let root: Yams.Node.Mapping
 
-  package init(path: String) throws(ConfigurationFault) {
+  package init(path: String) throws(ConfigurationError) {
     let bytes: Data
     do {
       let handle = try FileHandle(forReadingFrom: URL(filePath: path))
@@ -43,7 +43,7 @@ package struct ConfigurationFile {
   }
 
   /// - Parameter path: names the file in errors.
-  package init(text: String, path: String = name) throws(ConfigurationFault) {
+  package init(text: String, path: String = name) throws(ConfigurationError) {
     let document: Yams.Node?
     do {
       document = try Yams.compose(yaml: text)
@@ -67,15 +67,15 @@ package struct ConfigurationFile {
   }
 
   /// All values. An unknown key is an error, so that a typo does not become a default.
-  func values() throws(ConfigurationFault) -> [ConfigurationKey: [String]] {
+  func values() throws(ConfigurationError) -> [ConfigurationKey: [String]] {
     var values: [ConfigurationKey: [String]] = [:]
     for (name, value) in entries {
       guard value.mapping == nil, let key = ConfigurationKey(rawValue: name) else {
         throw .unknownKey(name, file: path)
       }
-      guard key.isList || value.sequence == nil else { throw .several(name, file: path) }
+      guard key.isList || value.sequence == nil else { throw .unexpectedList(name, file: path) }
       let items = value.sequence.map(Array.init) ?? [value]
-      values[key] = try items.map { item throws(ConfigurationFault) in
+      values[key] = try items.map { item throws(ConfigurationError) in
         guard let scalar = item.scalar else {
           throw .unreadable(file: path, reason: "\(name) must be a list of plain values")
         }

@@ -41,8 +41,8 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case logFormat = "log.format"
   case auditFile = "audit.file"
 
-  /// What a joining node takes over from a member. Programs to run, allow-lists and interfaces are
-  /// each host's own choice.
+  /// The keys that a joining node copies from a member. Programs, allow-lists and interfaces are
+  /// configured per host.
   package static let inherited: [ConfigurationKey] = [
     .vipMode, .vipAddress, .vipPort, .profile, .readsLease, .historyKeep, .etcdRequest,
     .etcdProgress, .backupTo, .backupEvery, .backupKeep,

@@ -5,7 +5,7 @@ package struct ConfigurationValues {
   package let fileLocatingData: String?
 
   /// A flag overrides the environment, which overrides the file.
-  package init(_ flags: Flags, environment: [String: String]) throws(ConfigurationFault) {
+  package init(_ flags: Flags, environment: [String: String]) throws(ConfigurationError) {
     var overrides: [ConfigurationKey: [String]] = [:]
     for key in ConfigurationKey.allCases {
       overrides[key] = flags.values[key] ?? environment[key.variable].map { [$0] }
@@ -14,7 +14,7 @@ package struct ConfigurationValues {
   }
 
   /// `settings` are keyed like `log.level`, and override the file.
-  package init(file: String?, settings: [String: String]) throws(ConfigurationFault) {
+  package init(file: String?, settings: [String: String]) throws(ConfigurationError) {
     var overrides: [ConfigurationKey: [String]] = [:]
     for (name, value) in settings.sorted(by: <) {
       guard let key = ConfigurationKey(rawValue: name) else {
@@ -25,8 +25,8 @@ package struct ConfigurationValues {
     try self.init(file: file, overrides: overrides)
   }
 
-  private init(file: String?, overrides: [ConfigurationKey: [String]]) throws(ConfigurationFault) {
-    let stored = try file.map { path throws(ConfigurationFault) in
+  private init(file: String?, overrides: [ConfigurationKey: [String]]) throws(ConfigurationError) {
+    let stored = try file.map { path throws(ConfigurationError) in
       try ConfigurationFile(path: path).values()
     }
     values = overrides.merging(stored ?? [:]) { override, _ in override }
@@ -43,7 +43,7 @@ package struct ConfigurationValues {
   }
 
   /// The value, which must be set and not empty.
-  package func required(_ key: ConfigurationKey) throws(ConfigurationFault) -> String {
+  package func required(_ key: ConfigurationKey) throws(ConfigurationError) -> String {
     guard let value = self[key], !value.isEmpty else { throw .missing(key) }
     return value
   }

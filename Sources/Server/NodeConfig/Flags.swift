@@ -5,13 +5,13 @@ package struct Flags {
   /// Several values only where the key is a list.
   package private(set) var values: [ConfigurationKey: [String]] = [:]
 
-  package init(_ arguments: [String]) throws(ConfigurationFault) {
+  package init(_ arguments: [String]) throws(ConfigurationError) {
     var rest = arguments.dropFirst()
-    while let word = rest.popFirst() {
-      let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    while let argument = rest.popFirst() {
+      let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       let flag = String(parts[0])
       let key = ConfigurationKey.allCases.first { $0.flag == flag }
-      guard key != nil || flag == "--config" else { throw .unknownFlag(word) }
+      guard key != nil || flag == "--config" else { throw .unknownFlag(argument) }
       guard let value = parts.count == 2 ? String(parts[1]) : rest.popFirst(), !value.isEmpty
       else { throw .missingValue(flag) }
       if let key {

@@ -1,4 +1,3 @@
-/// The bounds of this module.
 enum Limits {
   /// Bytes of node.yaml. A configuration is a page of text; anything larger is the wrong file.
   static let fileBytes = 1 << 20

@@ -1,21 +1,20 @@
 package import KeyValueStore
 package import RaftTypes
 
-/// What a node hands to its backup threads at a time.
+/// Newly applied entries and the resulting state, passed to the backup threads.
 package struct BackupBatch: Sendable {
-  /// Applied since the last batch.
+  /// The entries applied since the last batch.
   let entries: [Entry]
-  /// The state that they have led to.
+  /// Describes the state after applying `entries`.
   let end: SnapshotDescriptor
   let view: StoreView
-  /// Every write that was committed before this time is in that state; nil: unknown.
+  /// The state contains every write committed before this time. Nil if unknown.
   let confirmed: LogTime?
   /// Whether a second copy of the state fits into memory, so that a snapshot can be decoded.
   let canDecode: Bool
   /// In seconds since 1970.
   let now: UInt64
 
-  /// The machine's date.
   package static var wallClock: LogTime { BootClock.logTime() }
 
   package init(

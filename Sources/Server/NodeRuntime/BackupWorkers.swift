@@ -7,18 +7,18 @@ internal import Replica
 internal import Synchronization
 package import WriteAheadLog
 
-/// The two threads that write and audit a node's backups: entries go on while a snapshot takes its
-/// minutes.
+/// The two threads that write and verify a node's backups. Log backups continue on one while the
+/// other writes a snapshot, which can take minutes.
 package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   /// The status of the backups.
   package struct Report: Sendable {
     /// When the newest snapshot was begun, in seconds since 1970.
-    package let made: UInt64
+    package let snapshotTime: UInt64
     /// Grows whenever there are new snapshots or log files to copy.
     package let files: Int
     /// Grows with each heartbeat.
     package let heartbeats: Int
-    /// Why a restore would fail or lack writes; nil: it would not.
+    /// The reason that a restore would fail or miss writes. Nil if the backups are healthy.
     package let failure: String?
     /// Whether the threads have nothing to do.
     package let isIdle: Bool
@@ -26,10 +26,10 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
 
   private struct State {
     /// Nil until the directory was read.
-    var plan: BackupPlan?
+    var plan: BackupPlanner?
     var waiting = 0
     /// Jobs that the snapshot thread has not finished.
-    var slowJobs = 0
+    var snapshotJobs = 0
     var files = 0
     var heartbeats = 0
     var audited: UInt64?
@@ -38,19 +38,20 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     var corrupt: [BackupFile] = []
     var needsPruning = false
     var needsListing = true
-    // Each failure ends by its own remedy: a snapshot, a heartbeat, a clean directory.
+    // Tracked separately because each clears differently: by a new snapshot, a heartbeat, or a
+    // clean directory check.
     var chainFailure: String?
     var heartbeatFailure: String?
     var directoryFailure: String?
 
     mutating func noteGap(_ cause: String) {
-      plan?.noteGap()
+      plan?.recordGap()
       chainFailure = cause
     }
   }
 
   private typealias Job = @Sendable () -> Void
-  private typealias Audit = BackupAudit<Files>
+  private typealias Audit = BackupVerifier<Files>
 
   private let files: Files
   private let writer: BackupWriter<Files>
@@ -65,8 +66,8 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   private let snapshots = thread("backup-state")
 
   /// - Parameters:
-  ///   - every: seconds from one snapshot to the next.
-  ///   - keep: how many of them stay.
+  ///   - every: The interval between snapshots, in seconds.
+  ///   - keep: The number of snapshots to retain.
   package init(
     _ files: Files, of node: NodeID, in cluster: ClusterID, every: UInt64, keep: Int, log: Logger
   ) {
@@ -79,26 +80,26 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     scrubber = Mutex(Audit(files))
   }
 
-  private static func thread(_ name: String) -> Worker<Job> {
-    Worker(name) { jobs, _ in
-      BackgroundPriority.take()
+  private static func thread(_ name: String) -> WorkerThread<Job> {
+    WorkerThread(name) { jobs, _ in
+      BackgroundPriority.apply()
       for job in jobs { job() }
     }
   }
 
-  /// As of now.
   package var report: Report {
     state.withLock { state in
       let isStalled = state.waiting >= Backups.Limits.waitingLogs
       let failure = state.chainFailure ?? state.heartbeatFailure ?? state.directoryFailure
       return Report(
-        made: state.plan?.snapshot?.made ?? 0, files: state.files, heartbeats: state.heartbeats,
+        snapshotTime: state.plan?.snapshot?.createdAt ?? 0, files: state.files,
+        heartbeats: state.heartbeats,
         failure: isStalled ? "the backup disk (backup.to) is too slow for the write rate" : failure,
-        isIdle: state.waiting + state.slowJobs == 0)
+        isIdle: state.waiting + state.snapshotJobs == 0)
     }
   }
 
-  /// Drops the batch if too many wait; the next one finds the gap.
+  /// Queues a batch, or drops it if the queue is full. The next batch then detects the gap.
   package func submit(_ batch: BackupBatch) {
     let hasRoom = state.withLock { state in
       guard state.waiting < Backups.Limits.waitingLogs else { return false }
@@ -115,12 +116,12 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   }
 
   /// What was written so far may be wrong, so the next batch starts a new chain.
-  package func distrust(_ cause: String) {
+  package func invalidateChain(_ cause: String) {
     logs.submit([{ self.state.withLock { $0.noteGap(cause) } }])
   }
 
-  /// Writes the batches that wait and `last`. Waits for a snapshot only if it closes a gap: the
-  /// next process run begins any other one again.
+  /// Writes the queued batches and `last`. Waits for a snapshot in progress only if it closes a gap
+  /// in the backup; any other is redone after the restart.
   package func stop(after last: BackupBatch?, _ done: @escaping @Sendable () -> Void) {
     if let last { logs.submit([{ self.write(last, isLast: true) }]) }
     logs.stop {
@@ -141,12 +142,12 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     let isAudited = audit(at: batch.now, isForced: isLast)
     writeHeartbeat(batch)
     let begins = state.withLock {
-      $0.plan?.beginSnapshot(at: batch.end.position.index, now: batch.now, isLastChance: isLast)
+      $0.plan?.beginSnapshot(at: batch.end.position.index, now: batch.now, isShuttingDown: isLast)
     }
     if begins == true {
-      runSlowly { self.writeSnapshot(batch) }
-    } else if isAudited, !isLast, state.withLock({ $0.slowJobs == 0 }) {
-      runSlowly { self.scrub() }
+      runOnSnapshotThread { self.writeSnapshot(batch) }
+    } else if isAudited, !isLast, state.withLock({ $0.snapshotJobs == 0 }) {
+      runOnSnapshotThread { self.scrub() }
     }
   }
 
@@ -154,10 +155,10 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     guard state.withLock({ $0.plan == nil }) else { return true }
     do {
       let own = try writer.open()
-      let plan = BackupPlan(own, every: every, header: writer.header)
+      let plan = BackupPlanner(own, snapshotInterval: every, header: writer.header)
       state.withLock {
         $0.plan = plan
-        // The last process run may have ended before they were copied.
+        // The previous process may have exited before these files were copied.
         if $0.files == 0, !own.isEmpty { $0.files = 1 }
       }
       return true
@@ -168,24 +169,24 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   }
 
   private func writeEntries(_ batch: BackupBatch) {
-    let lacking: ArraySlice<Entry>? = state.withLock { state in
+    let missing: ArraySlice<Entry>? = state.withLock { state in
       let wasRestorable = state.plan?.isRestorable == true
       let wasAhead = state.plan?.isAheadOfNode == true
-      let lacking = state.plan?.lacking(of: batch.entries, upTo: batch.end)
+      let missing = state.plan?.entriesToWrite(of: batch.entries, upTo: batch.end)
       if wasAhead, let plan = state.plan, plan.isRestorable, !plan.isAheadOfNode {
-        // The directory could not be read at first, but its files turn out to fit.
+        // Clear an earlier directory read error, now that the existing files match this log.
         state.chainFailure = nil
       }
-      if lacking == nil, wasRestorable {
+      if missing == nil, wasRestorable {
         state.noteGap(
           "the backup's log entries are missing before index \(batch.end.position.index.number)")
       }
-      return lacking
+      return missing
     }
-    do throws(LogFault) {
-      guard let file = try writer.write(lacking ?? [], batch.end, now: batch.now) else { return }
+    do throws(LogError) {
+      guard let file = try writer.write(missing ?? [], batch.end, now: batch.now) else { return }
       state.withLock {
-        $0.plan?.wrote(file)
+        $0.plan?.didWriteLog(file)
         $0.files += 1
       }
     } catch {
@@ -199,7 +200,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     state.withLock { state in
       guard let plan = state.plan, plan.isAheadOfNode, batch.confirmed != nil else { return true }
       state.chainFailure =
-        "backup.to has files up to log index \(plan.reach), which this cluster has not "
+        "backup.to has files up to log index \(plan.lastHandledIndex), which this cluster has not "
         + "reached: they are from an earlier restore of the same snapshot; move those files "
         + "out of backup.to"
       state.plan = nil
@@ -207,7 +208,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  /// - Returns: whether it was time for it.
+  /// - Returns: Whether the audit was due and ran.
   private func audit(at now: UInt64, isForced: Bool) -> Bool {
     let chain: [BackupFile]? = state.withLock { state in
       let since = state.audited.map { max(now, $0) - min(now, $0) } ?? .max
@@ -216,10 +217,10 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
       return state.plan?.isRestorable == true ? state.plan?.chain : nil
     }
     guard let chain else { return false }
-    do throws(Audit.Finding) {
-      try prober.withLock { audit throws(Audit.Finding) in try audit.probe(chain) }
+    do throws(Audit.VerificationError) {
+      try prober.withLock { audit throws(Audit.VerificationError) in try audit.probe(chain) }
     } catch {
-      note(error)
+      handle(error)
     }
     return true
   }
@@ -227,20 +228,20 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   private func writeHeartbeat(_ batch: BackupBatch) {
     let snapshot: BackupFile? = state.withLock { state in
       guard let plan = state.plan, plan.isRestorable, batch.confirmed != state.heartbeat,
-        plan.reach == batch.end.position.index.number
+        plan.lastHandledIndex == batch.end.position.index.number
       else { return nil }
       return plan.snapshot
     }
     if let snapshot { writeHeartbeat(batch, after: snapshot) }
   }
 
-  private func runSlowly(_ job: @escaping Job) {
-    state.withLock { $0.slowJobs += 1 }
+  private func runOnSnapshotThread(_ job: @escaping Job) {
+    state.withLock { $0.snapshotJobs += 1 }
     snapshots.submit([
       {
         job()
-        self.tidy()
-        self.state.withLock { $0.slowJobs -= 1 }
+        self.pruneAndCheckDirectory()
+        self.state.withLock { $0.snapshotJobs -= 1 }
       }
     ])
   }
@@ -248,17 +249,20 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   // MARK: The snapshot thread
 
   private func writeSnapshot(_ batch: BackupBatch) {
-    do throws(LogFault) {
-      // No log waits for it, so it never hurries.
+    do throws(LogError) {
+      // A fresh growth counter keeps the throttle on, because log compaction does not wait for
+      // backups.
       let file = try writer.write(
-        batch.view, batch.end, now: batch.now, rest: Leisure.pacing(LogGrowth())
+        batch.view, batch.end, now: batch.now,
+        throttle: BackgroundThrottle.pacing(LogGrowthCounter())
       ) { name in
-        !batch.canDecode || (try? SnapshotLoading.load(name, on: files)) != nil
+        !batch.canDecode || (try? SnapshotLoader.load(name, on: files)) != nil
       }
-      // Before the log thread knows the snapshot, so that only one thread writes this file.
+      // Write the heartbeat before publishing the snapshot to the log thread, so that only one
+      // thread writes that file.
       writeHeartbeat(batch, after: file)
       state.withLock { state in
-        state.plan?.wroteSnapshot(file)
+        state.plan?.didWriteSnapshot(file)
         if state.plan?.isRestorable == true { state.chainFailure = nil }
         state.corrupt.removeAll { $0 == file }
         state.files += 1
@@ -275,21 +279,21 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
 
   private func scrub() {
     let chain = state.withLock { $0.plan?.isRestorable == true ? $0.plan?.chain : nil } ?? []
-    do throws(Audit.Finding) {
-      try scrubber.withLock { audit throws(Audit.Finding) in
-        try audit.scrub(chain, rest: Leisure.pacing(LogGrowth()))
+    do throws(Audit.VerificationError) {
+      try scrubber.withLock { audit throws(Audit.VerificationError) in
+        try audit.scrub(chain, throttle: BackgroundThrottle.pacing(LogGrowthCounter()))
       }
     } catch {
-      note(error)
+      handle(error)
     }
   }
 
   /// Applies the retention and looks for files of other clusters; repeated until both succeed.
-  private func tidy() {
+  private func pruneAndCheckDirectory() {
     let (prunes, lists, corrupt) = state.withLock { ($0.needsPruning, $0.needsListing, $0.corrupt) }
     guard lists else { return }
     var failure: String?
-    do throws(FileFault) {
+    do throws(FileSystemError) {
       if prunes { try writer.prune(keeping: keep, corrupt: corrupt) }
       state.withLock { $0.needsPruning = false }
       failure = try writer.foreignCluster().map {
@@ -306,7 +310,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
 
   private func writeHeartbeat(_ batch: BackupBatch, after snapshot: BackupFile) {
     guard let time = batch.confirmed else { return }
-    do throws(LogFault) {
+    do throws(LogError) {
       try writer.writeHeartbeat(batch.end, at: time, after: snapshot)
       state.withLock {
         ($0.heartbeat, $0.heartbeatFailure) = (time, nil)
@@ -317,30 +321,31 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     }
   }
 
-  private func note(_ finding: Audit.Finding) {
+  private func handle(_ finding: Audit.VerificationError) {
     let file = finding.file
     let cause =
-      switch finding.fault {
+      switch finding.error {
       case .file(.notFound): "\(file.name) is missing"
       case .damaged(let damage): "\(file.name) is corrupt: \(damage.finding)"
-      case _: "\(file.name): \(Self.cause(finding.fault))"
+      case _: "\(file.name): \(Self.cause(finding.error))"
       }
     let isNeeded = state.withLock { state in
       // A new snapshot may have replaced the chain, and the file was pruned.
       guard state.plan?.chain.contains(file) == true else { return false }
       state.noteGap(cause)
-      if file.kind == .snapshot, case .damaged = finding.fault {
+      if file.kind == .snapshot, case .damaged = finding.error {
         state.corrupt = state.corrupt.suffix(keep) + [file]
       }
       return true
     }
-    // The new snapshot may end the failure before anybody has seen the report.
+    // Log the failure, because the new snapshot may clear it before it appears in a report.
     if isNeeded { log.error("backup file \(cause); starting over with a new snapshot") }
   }
 
-  /// Without the file's name, which is another each time, and without advice that is for a log.
+  /// Describes a backup error. Omits the file name, which changes each time, and advice that
+  /// applies only to the Raft log.
   private static func cause(_ error: any Error) -> String {
-    switch (error as? FileFault).map(LogFault.file) ?? error as? LogFault {
+    switch (error as? FileSystemError).map(LogError.file) ?? error as? LogError {
     case .diskFull, .file(.noSpace): "the backup disk (backup.to) is full; free up space on it"
     case .file(.notFound):
       """

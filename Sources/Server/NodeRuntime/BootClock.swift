@@ -2,7 +2,7 @@ package import Determinism
 import Glibc
 internal import RaftTypes
 
-/// The machine's clocks, read nowhere else.
+/// The runtime's single point of access to the system clocks.
 package enum BootClock {
   /// CLOCK_BOOTTIME: never jumps, and counts while the machine is suspended, as a lease must
   /// (clock_gettime(2)).

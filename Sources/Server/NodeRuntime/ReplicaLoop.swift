@@ -10,18 +10,18 @@ package import Replica
 package import VirtualIP
 package import WriteAheadLog
 
-/// Gets the reports of a node's loop; called on the loop.
+/// Receives a replica's lifecycle events. Called on its event loop.
 package protocol ReplicaLoopDelegate: AnyObject {
-  /// The node has handed over and answered everybody.
+  /// The node has transferred leadership and responded to all requests.
   func stopped()
-  /// The node must not go on.
-  func failed(_ fault: ReplicaFault)
+  /// The node hit a fatal error and must exit.
+  func failed(_ error: ReplicaError)
 }
 
-/// The event loop that owns a `Replica`: everything that arrives in one turn of the loop is stepped
-/// together, and what follows from it is done once at the turn's end.
+/// Runs a `Replica` on an event loop. The inputs of each iteration are processed in one step, and
+/// their effects are performed at its end.
 ///
-/// Not thread-safe: everything here happens on `eventLoop`. Other threads use a `Mailbox`.
+/// Not thread-safe: use it only on `eventLoop`. Other threads use a `ReplicaMailbox`.
 package final class ReplicaLoop<Files: FileSystem, Links: PeerLinks>
 where Files: Sendable {
   package let eventLoop: any EventLoop
@@ -30,36 +30,38 @@ where Files: Sendable {
   package var links: Links
   private let storage: StorageWorker<Files>
   private let snapshots: SnapshotWorkers<Files>
-  private let scans: ScanWorker
-  private let barrier: ReleaseBarrier
+  private let scans: StoreJobWorkers
+  private let barrier: VIPReleaseBarrier
   private let log: Logger
-  /// Nil: this node holds no service address.
-  package weak var services: (any ServicePort)?
+  /// Nil if this node does not hold service addresses.
+  package weak var services: (any ServiceAddressPort)?
   package weak var delegate: (any ReplicaLoopDelegate)?
-  /// Hears of users and their rights, before anybody is answered by them.
-  package var followRights: (RightsTable) -> Void = { _ in }
-  /// Hears of the entries that a turn has applied, on a node that makes backups.
-  package var followEntries: ([Entry]) -> Void = { _ in }
+  /// Called when users or roles change, before the step's responses are delivered.
+  package var onPermissionsChange: (AuthTable) -> Void = { _ in }
+  /// Called with each step's applied entries if backups are enabled.
+  package var onEntriesApplied: ([Entry]) -> Void = { _ in }
   /// Called when the node's state was found to differ from the quorum's.
   package var didQuarantine: () -> Void = {}
 
-  /// Of this node's life.
-  package private(set) var turnTimes = TurnTimes()
+  /// The durations of event-loop iterations since startup.
+  package private(set) var iterationTimes = DurationHistogram()
   /// How long the log took to make groups of entries durable.
-  package var logTimes: TurnTimes { storage.times.all }
+  package var logTimes: DurationHistogram { storage.times.all }
 
   private var inputs: [ReplicaInput] = []
-  private var isTurnScheduled = false
+  private var isIterationScheduled = false
   private var timer: Scheduled<Void>?
   private var timerAt = Instant.distantFuture
   private var hasStopped = false
-  // Whether the newest configuration had this node; one that joins replays older ones without it.
+  // Whether the last applied configuration included this node. A joining node replays older ones
+  // that do not.
   private var wasMember: Bool
 
   package init(
     eventLoop: any EventLoop, replica: Replica, port: ReplicaPort, links: Links,
     storage: StorageWorker<Files>,
-    snapshots: SnapshotWorkers<Files>, scans: ScanWorker, address: any AddressTable, log: Logger
+    snapshots: SnapshotWorkers<Files>, scans: StoreJobWorkers, address: any VIPActionHandler,
+    log: Logger
   ) {
     self.eventLoop = eventLoop
     self.replica = replica
@@ -69,109 +71,112 @@ where Files: Sendable {
     self.storage = storage
     self.snapshots = snapshots
     self.scans = scans
-    barrier = ReleaseBarrier(address)
+    barrier = VIPReleaseBarrier(address)
     self.log = log
-    port.update(replica.ownStamp, leader: replica.state.core.leader, isRewound: replica.isRewound)
-    port.send = { [weak self] in self?.offer($0) }
+    port.update(
+      replica.replyHeader, leader: replica.state.core.leader, isReplayingLog: replica.isReplayingLog
+    )
+    port.send = { [weak self] in self?.enqueue($0) }
     barrier.resume = { [weak self] effects in
       self?.send(effects)
-      if effects.stopped, effects.fault == nil { self?.delegate?.stopped() }
+      if effects.stopped, effects.error == nil { self?.delegate?.stopped() }
     }
   }
 
-  /// Starts the first turn; from then on deadlines are kept.
-  package func start() { offer(.timePassed) }
+  /// Schedules the first iteration, which arms the deadline timer.
+  package func start() { enqueue(.timePassed) }
 
-  /// Takes an input into the turn that ends when everything that is ready on this loop has been
-  /// read.
-  package func offer(_ input: ReplicaInput) {
+  /// Queues an input. The replica is stepped once the loop has processed all ready I/O.
+  package func enqueue(_ input: ReplicaInput) {
     inputs.append(input)
-    guard !isTurnScheduled else { return }
-    isTurnScheduled = true
-    eventLoop.assumeIsolated().execute { self.turn() }
+    guard !isIterationScheduled else { return }
+    isIterationScheduled = true
+    eventLoop.assumeIsolated().execute { self.runIteration() }
   }
 
-  private func turn() {
-    isTurnScheduled = false
+  private func runIteration() {
+    isIterationScheduled = false
     guard !hasStopped else { return }
     let arrived = inputs
     inputs = []
     inputs.reserveCapacity(arrived.count)
-    let begun = BootClock.now()
-    let effects = replica.step(arrived, at: begun, wallClock: BootClock.logTime())
+    let startTime = BootClock.now()
+    let effects = replica.step(arrived, at: startTime, wallClock: BootClock.logTime())
     Self.publish(&replica, to: port)
-    honour(effects)
-    keepTime(effects.nextDeadline)
-    turnTimes.record(BootClock.now().since(begun))
+    perform(effects)
+    armTimer(effects.nextDeadline)
+    iterationTimes.record(BootClock.now().since(startTime))
   }
 
   // `inout` only so that it is not copied.
   @inline(never) private static func publish(_ replica: inout Replica, to port: ReplicaPort) {
-    port.update(replica.ownStamp, leader: replica.state.core.leader, isRewound: replica.isRewound)
+    port.update(
+      replica.replyHeader, leader: replica.state.core.leader, isReplayingLog: replica.isReplayingLog
+    )
   }
 
-  /// The store as it is now.
+  /// An immutable view of the current store.
   package var view: StoreView { Self.view(of: &replica) }
 
   @inline(never)
   private static func view(of replica: inout Replica) -> StoreView { replica.storeView }
 
-  // ReplicaEffects says what depends on this order.
-  private func honour(_ effects: ReplicaEffects) {
+  // The order matters, as documented on `ReplicaEffects`.
+  private func perform(_ effects: ReplicaEffects) {
     let isSent = barrier.admit(effects)
     if isSent { send(effects) }
-    if let rights = effects.rights { followRights(rights) }
-    if let table = effects.serviceTable { services?.follow(table) }
-    for deed in effects.services { services?.perform(deed) }
-    for answer in effects.answers { port.receive(answer) }
-    for news in effects.news { port.receive(news) }
+    if let permissions = effects.permissions { onPermissionsChange(permissions) }
+    if let table = effects.serviceTable { services?.update(table) }
+    for action in effects.services { services?.perform(action) }
+    for response in effects.responses { port.receive(response) }
+    for notification in effects.notifications { port.receive(notification) }
     if !effects.scans.isEmpty { scans.submit(effects.scans) }
-    if !effects.applied.isEmpty { followEntries(effects.applied) }
-    for event in effects.events { tell(event) }
-    guard effects.fault != nil || effects.stopped else { return }
+    if !effects.applied.isEmpty { onEntriesApplied(effects.applied) }
+    for event in effects.events { logEvent(event) }
+    guard effects.error != nil || effects.stopped else { return }
     hasStopped = true
     timer?.cancel()
-    if let fault = effects.fault { delegate?.failed(fault) } else if isSent { delegate?.stopped() }
+    if let error = effects.error { delegate?.failed(error) } else if isSent { delegate?.stopped() }
   }
 
-  /// What other nodes can learn of, now or after a restart.
+  /// Performs the effects that peers can observe, now or after a restart: frames and disk writes.
   private func send(_ effects: ReplicaEffects) {
     if let peers = effects.peers {
       links.setPeers(peers.members, configuration: peers.configuration, level: peers.level)
     }
     for outbound in effects.frames where !links.send(outbound.frame, to: outbound.to) {
-      if outbound.frame.frameClass == .call { offer(.unsent(outbound.frame, to: outbound.to)) }
+      if outbound.frame.frameClass == .call { enqueue(.unsent(outbound.frame, to: outbound.to)) }
     }
     links.flush()
-    // After the frames: they take longer to reach a follower's disk than this write its own.
+    // Submit local writes after sending frames, because the path to a follower's disk is longer.
     if !effects.storage.isEmpty { storage.submit(effects.storage) }
     if !effects.snapshots.isEmpty { snapshots.submit(effects.snapshots) }
   }
 
-  // The timer is only ever moved forward: one that fires early costs an empty turn, moving it at
-  // every turn would cost a heap operation and a system call at every turn.
-  private func keepTime(_ next: Instant) {
+  // The timer is only ever moved earlier. Firing early costs one empty iteration, whereas rearming
+  // would cost a heap operation and a system call in every iteration.
+  private func armTimer(_ next: Instant) {
     guard next < timerAt, !hasStopped else { return }
     timer?.cancel()
     timerAt = next
     // A task that is due at once would run before the loop has looked at its sockets.
     timer = eventLoop.schedule(after: max(next.since(BootClock.now()), .microseconds(50))) {
       self.timerAt = .distantFuture
-      self.offer(.timePassed)
+      self.enqueue(.timePassed)
     }
   }
 
-  private static func words(_ membership: Membership) -> String {
+  private static func describe(_ membership: Membership) -> String {
     let list = { (nodes: [NodeID]) in nodes.map { "\($0.number)" }.joined(separator: ", ") }
-    var words = "voters \(list(membership.voters))"
+    var text = "voters \(list(membership.voters))"
     if let outgoing = membership.outgoing {
-      words += " (joint consensus; previous voters \(list(outgoing)))"
+      text += " (joint consensus; previous voters \(list(outgoing)))"
     }
     let learners = membership.learners
-    return learners.isEmpty ? words : words + "; learners \(list(learners))"
+    return learners.isEmpty ? text : text + "; learners \(list(learners))"
   }
 
-  private func tell(_ event: ReplicaEvent) {
+  private func logEvent(_ event: ReplicaEvent) {
     switch event {
     case .leading(let term): log.notice("leads term \(term.number)")
     case .following(let leader, let term):
@@ -185,13 +190,13 @@ where Files: Sendable {
     case .restoredEntries(let position, let count):
       log.notice(
         "repaired \(count) corrupt log entries from index \(position.index.number)")
-    case .mendingSnapshot(let position):
+    case .repairSnapshot(let position):
       log.warning(
         "the snapshot at index \(position.index.number) is corrupt; repairing it from other nodes")
-    case .mendedSnapshot(let position, let pieces):
+    case .repairedSnapshot(let position, let chunks):
       log.notice(
         """
-        repaired the snapshot at index \(position.index.number) with \(pieces) chunks from other \
+        repaired the snapshot at index \(position.index.number) with \(chunks) chunks from other \
         nodes
         """)
     case .refusedSnapshot(let position, let reason):
@@ -204,7 +209,7 @@ where Files: Sendable {
         """
       )
     case .changedMembership(let membership):
-      log.notice("membership changed: \(Self.words(membership))")
+      log.notice("membership changed: \(Self.describe(membership))")
       let isMember = membership.members[replica.state.settings.id] != nil
       // A restart replays memberships from before this node joined.
       if wasMember, !isMember,

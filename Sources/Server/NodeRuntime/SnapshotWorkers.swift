@@ -4,95 +4,93 @@ package import RaftTypes
 package import Replica
 package import WriteAheadLog
 
-/// The threads that read and write snapshot files: one writes this node's own, one moves those of
-/// others, so that neither waits for the other, and the log for none of them. A third one checks
-/// files at rest.
+/// The snapshot threads: one writes local snapshots, one handles transfers, and one scrubs files at
+/// rest. They are separate so that they block neither each other nor the log.
 package final class SnapshotWorkers<Files: FileSystem & Sendable>: Sendable {
-  private let writing: Worker<Writing>
-  private let moving: Worker<Moving>
-  private let scrubbing: Worker<Void>
+  private let writeThread: WorkerThread<WriteJob>
+  private let transferThread: WorkerThread<TransferJob>
+  private let scrubThread: WorkerThread<Void>
 
-  /// What the writing thread is asked to do.
-  private enum Writing: Sendable {
-    case own(SnapshotDescriptor, StoreView)
-    case last(SnapshotDescriptor, StoreView)
+  private enum WriteJob: Sendable {
+    case regular(SnapshotDescriptor, StoreView)
+    case shutdown(SnapshotDescriptor, StoreView)
   }
 
-  /// What the moving thread is asked to do.
-  private enum Moving: Sendable {
+  private enum TransferJob: Sendable {
     case job(SnapshotJob)
-    case read(LogPosition, at: UInt64, Int, @Sendable (SnapshotFilePiece?) -> Void)
+    case read(LogPosition, at: UInt64, Int, @Sendable (SnapshotDownloadChunk?) -> Void)
   }
 
-  /// - Parameter chunkBytes: how much of a snapshot travels in one message.
+  /// - Parameter chunkBytes: The maximum snapshot bytes per message.
   package init(
-    on files: Files, storage: StorageWorker<Files>, mailbox: Mailbox, chunkBytes: Int,
+    on files: Files, storage: StorageWorker<Files>, mailbox: ReplicaMailbox, chunkBytes: Int,
     log: Logger
   ) {
-    let writer = OwnSnapshots(files: files, storage: storage, mailbox: mailbox, log: log)
-    writing = Worker("snapshot-write") { jobs, worker in
+    let writer = LocalSnapshotWriter(files: files, storage: storage, mailbox: mailbox, log: log)
+    writeThread = WorkerThread("snapshot-write") { jobs, worker in
       for job in jobs {
         switch job {
-        case .own(let snapshot, let view):
+        case .regular(let snapshot, let view):
           writer.perform(snapshot, view) { worker.isStopping }
-        case .last(let snapshot, let view): writer.performLast(snapshot, view)
+        case .shutdown(let snapshot, let view): writer.writeAtShutdown(snapshot, view)
         }
       }
     }
-    let mover = SnapshotTransfers(
+    let transfers = SnapshotTransferRunner(
       files: files, storage: storage, mailbox: mailbox, chunkBytes: chunkBytes, log: log)
-    let reading = SnapshotReading(files: files)
-    let scrubber = Scrubber(files: files, mailbox: mailbox, log: log)
-    scrubbing = Worker("scrub") { _, worker in scrubber.run { worker.isStopping } }
-    moving = Worker("snapshot-move") { jobs, _ in
+    let downloads = SnapshotDownloadReader(files: files)
+    let scrubber = DiskScrubber(files: files, mailbox: mailbox, log: log)
+    scrubThread = WorkerThread("scrub") { _, worker in scrubber.run { worker.isStopping } }
+    transferThread = WorkerThread("snapshot-move") { jobs, _ in
       for job in jobs {
         switch job {
-        case .job(let job): mover.perform(job)
-        case .read(let position, let offset, let count, let answer):
-          BackgroundPriority.take()
-          answer(reading.piece(position, at: offset, count))
+        case .job(let job): transfers.perform(job)
+        case .read(let position, let offset, let count, let completion):
+          BackgroundPriority.apply()
+          completion(downloads.chunk(position, at: offset, count))
         }
       }
     }
   }
 
-  /// Begins to look through everything at rest, slowly, until `stop`.
-  package func startScrubbing() { scrubbing.submit([()]) }
+  /// Starts periodic background verification of snapshots and log segments.
+  package func startScrubbing() { scrubThread.submit([()]) }
 
-  /// Hands each job to its thread; what comes of it is an input for the loop.
+  /// Dispatches each job to its thread. Results arrive through the mailbox.
   package func submit(_ jobs: [SnapshotJob]) {
     for job in jobs {
       switch job {
-      case .write(let snapshot, let view): writing.submit([.own(snapshot, view)])
-      case .send, .store, .condemn, .mend, .recall, .readPiece: moving.submit([.job(job)])
+      case .write(let snapshot, let view): writeThread.submit([.regular(snapshot, view)])
+      case .send, .store, .invalidate, .repair, .readLog, .readChunk:
+        transferThread.submit([.job(job)])
       }
     }
   }
 
-  /// Reads bytes of an own snapshot's file for a client.
+  /// Reads part of a local snapshot file for a client.
   /// - Parameters:
-  ///   - count: at most so many bytes.
-  ///   - answer: called once, on the moving thread; nil when the file is not there, or unreadable.
-  ///     Not called any more after `stop`.
+  ///   - count: The maximum number of bytes.
+  ///   - completion: Called once on the transfer thread, with nil if the file is missing or
+  ///     unreadable. Not called after `stop`.
   package func read(
     _ position: LogPosition, at offset: UInt64, _ count: Int,
-    _ answer: @escaping @Sendable (SnapshotFilePiece?) -> Void
+    _ completion: @escaping @Sendable (SnapshotDownloadChunk?) -> Void
   ) {
-    moving.submit([.read(position, at: offset, count, answer)])
+    transferThread.submit([.read(position, at: offset, count, completion)])
   }
 
-  /// Ends the threads after the jobs at hand, of which an own snapshot is given up.
+  /// Stops the threads after their queued jobs, abandoning a snapshot write in progress.
   ///
   /// - Parameters:
-  ///   - last: is written before `done`, at full speed and for a bounded time.
-  ///   - done: called on the writing thread.
+  ///   - last: A shutdown snapshot to write before `done`, at full speed and with a timeout.
+  ///   - done: Called on the write thread.
   package func stop(
     writing last: (SnapshotDescriptor, StoreView)? = nil,
     _ done: @escaping @Sendable () -> Void = {}
   ) {
-    scrubbing.stop()
-    if let last { writing.submit([.last(last.0, last.1)]) }
-    writing.stop(done)
-    moving.stop()
+    scrubThread.stop()
+    if let last { writeThread.submit([.shutdown(last.0, last.1)]) }
+    writeThread.stop(done)
+    transferThread.stop()
   }
 }

@@ -1,7 +1,7 @@
 internal import NIOConcurrencyHelpers
 
-/// The worker threads of one node, so that a process that outlives the node can stop them and wait
-/// until they have left its directory alone.
+/// Tracks one node's worker threads, so that a host process can stop them and wait until they no
+/// longer access the data directory.
 package final class WorkerGroup: Sendable {
   private struct State {
     var stops: [ObjectIdentifier: @Sendable () -> Void] = [:]
@@ -28,11 +28,11 @@ package final class WorkerGroup: Sendable {
     }
   }
 
-  func add(_ worker: Worker<some Sendable>) {
+  func add(_ worker: WorkerThread<some Sendable>) {
     state.withLockedValue { $0.stops[ObjectIdentifier(worker)] = { worker.stop() } }
   }
 
-  func remove(_ worker: Worker<some Sendable>) {
+  func remove(_ worker: WorkerThread<some Sendable>) {
     state.withLockedValue { state in
       state.stops[ObjectIdentifier(worker)] = nil
       while state.stops.isEmpty, let waiter = state.waiters.popLast() { waiter.resume() }

@@ -1,6 +1,6 @@
 internal import NetworkTypes
 
-/// `host:port`, as it stands in a membership; an IPv6 address stands in brackets.
+/// A peer's `host:port` from the membership. An IPv6 address is written in brackets.
 package struct PeerAddress: Hashable, Sendable {
   package let host: String
   package let port: Int

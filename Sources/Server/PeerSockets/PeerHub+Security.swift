@@ -5,16 +5,16 @@ package import PeerProtocol
 package import RaftTypes
 
 extension PeerHub {
-  func takeIn(_ channel: any Channel) throws {
-    let handler = IncomingHandler(of: self)
+  func configureIncoming(_ channel: any Channel) throws {
+    let handler = IncomingPeerHandler(of: self)
     if let security {
-      try channel.pipeline.syncOperations.addHandler(EncryptionDetector(security, handler))
+      try channel.pipeline.syncOperations.addHandler(TLSDetector(security, handler))
     }
     try channel.pipeline.syncOperations.addHandler(handler)
   }
 
-  /// Why who says `hello` is not believed; nil when it is.
-  func doubt(_ hello: Handshake.Hello, shownBy peer: ProvenPeer?) -> String? {
+  /// Why the hello does not match the peer's certificate, or nil if it does.
+  func identityMismatch(_ hello: Handshake.Hello, verifiedAs peer: VerifiedPeer?) -> String? {
     let node = hello.identity.node
     guard let peer else {
       return "the peer claims to be node \(node.number) but presented no certificate"
@@ -27,48 +27,52 @@ extension PeerHub {
       """
   }
 
-  /// Whether a node was a member and is none any more.
+  /// Whether the peer is a removed member.
   ///
-  /// One that the own membership does not know may belong to a newer one. If it was let in before
-  /// the own membership stood, it was removed by it.
-  func hasRemoved(_ peer: ProvenPeer?) -> Bool {
+  /// An unknown node may belong to a newer membership, but if it was admitted before the local
+  /// membership's index, it has been removed.
+  func hasRemoved(_ peer: VerifiedPeer?) -> Bool {
     guard let peer, view.identity.cluster != nil else { return false }
     return view.members[peer.node] == nil && peer.since < view.configuration
   }
 
-  /// Encrypts the connections that were opened before this node could, without a gap: a new one
-  /// takes the place of the old one once it is open. To be called now and then.
+  /// Upgrades plaintext links to TLS without a gap: each is replaced once its replacement is open.
+  /// Call it periodically.
   package func encryptOpenLinks() {
     guard let security else { return }
-    for (key, link) in links where link.isOpen && !link.isEncrypted && successors[key] == nil {
-      let successor = OutgoingLink(to: link.member, key.channel, of: self)
-      successors[key] = successor
-      successor.dial()
+    for (key, link) in links where link.isOpen && !link.isEncrypted && replacementLinks[key] == nil
+    {
+      let replacement = OutgoingPeerLink(to: link.member, key.channel, of: self)
+      replacementLinks[key] = replacement
+      replacement.dial()
     }
-    guard !security.allowsPlain else { return }
-    for arrival in arrivals.values where !arrival.isEncrypted { arrival.hangUp() }
+    guard !security.allowsPlaintext else { return }
+    for connection in incomingConnections.values where !connection.isEncrypted {
+      connection.disconnect()
+    }
   }
 
-  /// Connections between this node and others that anybody can read.
+  /// The number of plaintext peer connections.
   package var plainConnections: Int {
-    links.values.count { $0.isOpen && !$0.isEncrypted } + arrivals.values.count { !$0.isEncrypted }
+    links.values.count { $0.isOpen && !$0.isEncrypted }
+      + incomingConnections.values.count { !$0.isEncrypted }
   }
 
-  /// Whether the link was to take another's place; it is given up then.
-  func abandon(_ link: OutgoingLink) -> Bool {
-    let key = LinkKey(peer: link.member.id, channel: link.channelKind)
-    guard successors[key] === link else { return false }
-    successors[key] = nil
+  /// Stops `link` if it is a pending TLS replacement, and returns whether it was.
+  func abandonReplacement(_ link: OutgoingPeerLink) -> Bool {
+    let key = PeerConnectionKey(peer: link.member.id, channel: link.channelKind)
+    guard replacementLinks[key] === link else { return false }
+    replacementLinks[key] = nil
     _ = link.stop()
     return true
   }
 
-  /// Whether the link has taken another's place.
-  func succeed(_ link: OutgoingLink) -> Bool {
-    let key = LinkKey(peer: link.member.id, channel: link.channelKind)
-    guard successors[key] === link else { return false }
-    successors[key] = nil
-    let unsent = links[key]?.retire() ?? []
+  /// Activates `link` if it is a pending TLS replacement, and returns whether it was.
+  func promoteReplacement(_ link: OutgoingPeerLink) -> Bool {
+    let key = PeerConnectionKey(peer: link.member.id, channel: link.channelKind)
+    guard replacementLinks[key] === link else { return false }
+    replacementLinks[key] = nil
+    let unsent = links[key]?.closeAfterFlush() ?? []
     links[key] = link
     for frame in unsent { _ = link.send(frame) }
     link.drain()
@@ -76,22 +80,22 @@ extension PeerHub {
     return true
   }
 
-  /// The newest membership that this node knows.
+  /// The log index of this node's latest membership.
   package var knownMembership: LogIndex { view.configuration }
 
-  /// The membership that this node belongs to, as far as it knows; nil: to none.
+  /// The log index of the latest membership, or nil if that excludes this node.
   package var ownMembership: LogIndex? {
     view.members[view.identity.node] == nil ? nil : view.configuration
   }
 
-  /// What the guard is to say for this node when it is dead.
-  package func lastWord(_ frame: PeerFrame) -> [UInt8] {
+  /// Encodes the frame that the guard sends if this node dies. With TLS it is signed.
+  package func encodeReleaseNotice(_ frame: PeerFrame) -> [UInt8] {
     var writer = ByteWriter()
     if let security, let cluster = view.identity.cluster,
       let signature = security.sign(
-        LastWord.signed(frame, by: view.identity.node, of: cluster))
+        SignedReleaseNotice.signingInput(frame, by: view.identity.node, of: cluster))
     {
-      LastWord(frame, signature: signature).write(to: &writer)
+      SignedReleaseNotice(frame, signature: signature).write(to: &writer)
     } else {
       frame.write(to: &writer)
     }

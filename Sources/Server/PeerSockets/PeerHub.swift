@@ -13,37 +13,38 @@ package import RaftTypes
 /// connection of the same peer replaces the older one. Everything but `init` is called on the loop.
 package final class PeerHub: PeerLinks {
   package let eventLoop: any EventLoop
-  package let timing: PeerTiming
+  package let timing: PeerTimeouts
   /// Set before `listen`; released by `close`.
   package var delegate: (any PeerHubDelegate)?
-  /// Set before `listen`; nil: connections are plain.
+  /// Set before `listen`. Nil disables TLS.
   package var security: (any PeerSecurity)?
-  /// What handshakes are judged against.
+  /// The local state against which handshakes are validated.
   package internal(set) var view: Handshake.LocalView
-  /// Where members are, `host:port` for peers, if not where the membership says that stood when
-  /// this process began; a newer one knows better.
-  package var moved = SortedMap<NodeID, String>()
+  /// Peer addresses (`host:port`) that override the membership at startup. A newer membership
+  /// clears them.
+  package var addressOverrides = SortedMap<NodeID, String>()
   let logger: Logger
-  private var dice: Dice
+  private var random: SeededRandom
   private var members = SortedMap<NodeID, Member>()
-  private var guests = SortedMap<NodeID, Guest>()
+  private var provisionalPeers = SortedMap<NodeID, ProvisionalPeer>()
   private var listener: (any Channel)?
-  var links = SortedMap<LinkKey, OutgoingLink>()
-  /// Encrypted ones, on their way to take the place of plain ones.
-  var successors = SortedMap<LinkKey, OutgoingLink>()
-  private(set) var arrivals = SortedMap<LinkKey, IncomingHandler>()
-  private var strangers: [ObjectIdentifier: IncomingHandler] = [:]
+  var links = SortedMap<PeerConnectionKey, OutgoingPeerLink>()
+  /// TLS links that will replace plaintext ones once they are open.
+  var replacementLinks = SortedMap<PeerConnectionKey, OutgoingPeerLink>()
+  private(set) var incomingConnections = SortedMap<PeerConnectionKey, IncomingPeerHandler>()
+  private var pendingHandshakes: [ObjectIdentifier: IncomingPeerHandler] = [:]
   private var isClosed = false
-  private var lastEnding: String?
-  // What was last refused to whom: a removed node that goes on asking is one line in the log.
-  private var refusals = SortedMap<NodeID, Handshake.Refusal>()
-  /// Others say that another process runs as this node. It looks for that one where the membership
-  /// says it is itself: who answers there hears of it.
-  private(set) var isDoubted = false
+  private var lastCloseReason: String?
+  // The last rejection per node, so that a removed node's retries log only one line.
+  private var rejections = SortedMap<NodeID, Handshake.Rejection>()
+  /// Whether a peer reported another process with this node's ID. The hub then dials its own
+  /// membership address, so that a duplicate there detects the conflict.
+  private(set) var isSuspectedDuplicate = false
 
-  /// - Parameter seed: for the jitter of pauses.
+  /// - Parameter seed: seeds the backoff jitter.
   package init(
-    on eventLoop: any EventLoop, as identity: Handshake.Identity, timing: PeerTiming = PeerTiming(),
+    on eventLoop: any EventLoop, as identity: Handshake.Identity,
+    timing: PeerTimeouts = PeerTimeouts(),
     seed: UInt64, logger: Logger
   ) {
     self.eventLoop = eventLoop
@@ -51,75 +52,81 @@ package final class PeerHub: PeerLinks {
     self.logger = logger
     view = Handshake.LocalView(
       identity: identity, members: SortedMap(), configuration: .zero)
-    dice = Dice(seed: seed)
+    random = SeededRandom(seed: seed)
   }
 
-  // MARK: Whom to talk to
+  // MARK: Membership
 
-  /// Dials who is new, looks elsewhere for who moved, ends what leads to nobody or to a replaced
-  /// disk.
+  /// Connects to new members, updates changed addresses, and closes links to removed members or
+  /// replaced disks.
   package func setPeers(
-    _ members: SortedMap<NodeID, Member>, configuration: LogIndex, level: Level = .first
+    _ members: SortedMap<NodeID, Member>, configuration: LogIndex, level: FeatureLevel = .first
   ) {
     eventLoop.preconditionInEventLoop()
     guard !isClosed else { return }
-    if view.configuration != .zero, configuration > view.configuration { moved = SortedMap() }
+    if view.configuration != .zero, configuration > view.configuration {
+      addressOverrides = SortedMap()
+    }
     view = Handshake.LocalView(
       identity: view.identity,
       members: SortedMap(members.map { ($0.0, $0.1.incarnation) }), configuration: configuration,
       level: level)
     self.members = members
-    for (id, place) in moved {
+    for (id, endpoint) in addressOverrides {
       _ = self.members.update(id) {
-        $0 = $0.at(MemberPlace(id: id, peerAddress: place, clientAddress: $0.clientAddress))
+        $0 = $0.at(MemberEndpoints(id: id, peerAddress: endpoint, clientAddress: $0.clientAddress))
       }
     }
-    _ = guests.removeAll { configuration >= $1.configuration }
+    _ = provisionalPeers.removeAll { configuration >= $1.configuration }
     connect()
-    // Who was removed hears why when it dials again. Who acts under a newer membership stays.
-    let gone = arrivals.removeAll { key, arrival in
-      guard let hello = arrival.hello else { return false }
+    // A removed node gets the reason when it reconnects. Peers with a newer membership stay
+    // connected.
+    let gone = incomingConnections.removeAll { key, connection in
+      guard let hello = connection.hello else { return false }
       return view.members[key.peer] != hello.identity.incarnation
         && hello.configuration <= configuration
     }
-    for (_, arrival) in gone { arrival.close() }
+    for (_, connection) in gone { connection.close() }
   }
 
   private func connect() {
     var wanted = members
-    for guest in guests.values { wanted[guest.member.id] = guest.member }
+    for provisional in provisionalPeers.values {
+      wanted[provisional.member.id] = provisional.member
+    }
     let stale = links.removeAll { key, link in
-      wanted[key.peer].map { !link.leads(to: $0) } ?? true
+      wanted[key.peer].map { !link.connects(to: $0) } ?? true
     }
     for (_, link) in stale { stop(link) }
-    for (_, link) in successors.removeAll(where: { key, _ in links[key] == nil }) {
+    for (_, link) in replacementLinks.removeAll(where: { key, _ in links[key] == nil }) {
       _ = link.stop()
     }
-    for (key, link) in links { if let member = wanted[key.peer] { link.follow(member) } }
-    for member in wanted.values where member.id != view.identity.node || isDoubted {
+    for (key, link) in links { if let member = wanted[key.peer] { link.updateAddress(member) } }
+    for member in wanted.values where member.id != view.identity.node || isSuspectedDuplicate {
       for kind in ChannelKind.allCases where member.id != view.identity.node || kind == .messages {
-        let key = LinkKey(peer: member.id, channel: kind)
+        let key = PeerConnectionKey(peer: member.id, channel: kind)
         guard links[key] == nil else { continue }
-        let link = OutgoingLink(to: member, kind, of: self)
+        let link = OutgoingPeerLink(to: member, kind, of: self)
         links[key] = link
         link.dial()
       }
     }
   }
 
-  /// Where the membership says that this node listens.
+  /// This node's peer address in the membership.
   var ownAddress: String { members[view.identity.node]?.peerAddress ?? "" }
 
-  /// Whoever acts under a newer membership must be answered where that one says it is: a node that
-  /// lags, and one that knows nothing yet, could not catch up otherwise.
-  private func invite(_ hello: Handshake.Hello) {
+  /// Dials back a peer with a newer membership at the address in its hello. A lagging or empty node
+  /// could not catch up otherwise.
+  private func addProvisionalPeer(_ hello: Handshake.Hello) {
     guard view.identity.cluster != nil, hello.configuration > view.configuration,
-      !hello.address.isEmpty, guests.count < Limits.guests
+      !hello.address.isEmpty, provisionalPeers.count < Limits.provisionalPeers
     else { return }
     let member = Member(
       id: hello.identity.node, incarnation: hello.identity.incarnation,
       peerAddress: hello.address, clientAddress: "")
-    guests[member.id] = Guest(member: member, configuration: hello.configuration)
+    provisionalPeers[member.id] = ProvisionalPeer(
+      member: member, configuration: hello.configuration)
     connect()
   }
 
@@ -128,40 +135,39 @@ package final class PeerHub: PeerLinks {
   /// Puts `frame` into the outbox of its connection; false when it will certainly not arrive.
   @discardableResult
   package func send(_ frame: PeerFrame, to peer: NodeID) -> Bool {
-    links[LinkKey(peer: peer, channel: frame.channel)]?.send(frame) ?? false
+    links[PeerConnectionKey(peer: peer, channel: frame.channel)]?.send(frame) ?? false
   }
 
-  /// Of the frames to and from all peers, since the start.
+  /// The total bytes of frames exchanged with all peers since startup.
   package internal(set) var sentBytes: UInt64 = 0
   package internal(set) var receivedBytes: UInt64 = 0
 
-  /// Writes all outboxes, as far as their connections take it; the rest follows by itself.
+  /// Writes all outboxes. Frames that do not fit are sent when their channel becomes writable.
   package func flush() {
     for link in links.values { link.drain() }
   }
 
-  /// Whether messages to `peer` leave at the moment.
+  /// Whether the outgoing message connection to `peer` is open.
   package func isConnected(to peer: NodeID) -> Bool {
-    links[LinkKey(peer: peer, channel: .messages)]?.isOpen ?? false
+    links[PeerConnectionKey(peer: peer, channel: .messages)]?.isOpen ?? false
   }
 
-  /// The sockets of the connections that a guard keeps for this node, ascending by peer: to be
-  /// copied to it at once (SCM_RIGHTS, unix(7)), never to be written to or closed here.
+  /// The sockets reserved for the guard's release notices, ordered by peer. Pass them to the guard
+  /// immediately (SCM_RIGHTS, unix(7)); never write to or close them.
   package var guardedSockets: [CInt] {
     links.filter { $0.0.channel == .guarded }.compactMap { $0.1.socket }
   }
 
-  /// What became of the frames for `peer` on `channel`, and estimated bytes that wait; nil for no
-  /// member.
+  /// The outbox counters and estimated queued bytes for a link, or nil for a non-member.
   package func traffic(
     to peer: NodeID, _ channel: ChannelKind
   ) -> (counters: Outbox.Counters, waitingBytes: Int)? {
-    links[LinkKey(peer: peer, channel: channel)].map { ($0.counters, $0.waitingBytes) }
+    links[PeerConnectionKey(peer: peer, channel: channel)].map { ($0.counters, $0.waitingBytes) }
   }
 
-  // MARK: Life
+  // MARK: Lifecycle
 
-  /// Listens on `address`; the future fails when that is impossible, and gives the bound address.
+  /// Starts listening and returns the bound address.
   package func listen(on address: PeerAddress) -> EventLoopFuture<SocketAddress?> {
     eventLoop.preconditionInEventLoop()
     let bound = NIOLoopBound(self, eventLoop: eventLoop)
@@ -170,7 +176,7 @@ package final class PeerHub: PeerLinks {
       .childChannelOption(.recvAllocator, value: SocketOptions.readAllocator)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          try bound.value.takeIn(channel)
+          try bound.value.configureIncoming(channel)
         }
       }
     for (option, value) in SocketOptions.connection(timing) {
@@ -182,38 +188,38 @@ package final class PeerHub: PeerLinks {
     }.nonisolated()
   }
 
-  /// Stops listening and ends every connection; the delegate hears nothing more.
+  /// Stops listening and closes all connections, with no further delegate calls.
   package func close() -> EventLoopFuture<Void> {
     eventLoop.preconditionInEventLoop()
     isClosed = true
     delegate = nil
     for link in links.values { _ = link.stop() }
-    for link in successors.values { _ = link.stop() }
-    successors = SortedMap()
-    for arrival in arrivals.values { arrival.close() }
-    // Closing has no order that anything depends on.
-    for stranger in strangers.values { stranger.close() }
+    for link in replacementLinks.values { _ = link.stop() }
+    replacementLinks = SortedMap()
+    for connection in incomingConnections.values { connection.close() }
+    // The order of closing does not matter.
+    for handler in pendingHandshakes.values { handler.close() }
     links = SortedMap()
-    arrivals = SortedMap()
-    strangers = [:]
+    incomingConnections = SortedMap()
+    pendingHandshakes = [:]
     return listener?.close() ?? eventLoop.makeSucceededVoidFuture()
   }
 
-  func jitter(_ draw: (inout Dice) -> TimeSpan) -> TimeSpan { draw(&dice) }
+  func jitter(_ draw: (inout SeededRandom) -> TimeSpan) -> TimeSpan { draw(&random) }
 
-  private func stop(_ link: OutgoingLink) {
+  private func stop(_ link: OutgoingPeerLink) {
     let wasOpen = link.isOpen
     let unsent = link.stop()
     if wasOpen { linkClosed(link, reset: false, unsent: unsent) }
   }
 }
 
-// MARK: What connections report
+// MARK: Connection events
 
 extension PeerHub {
-  func linkOpened(_ link: OutgoingLink) {
-    if succeed(link) { return }
-    if let namesake = link.namesake { endCopies(of: namesake) }
+  func linkOpened(_ link: OutgoingPeerLink) {
+    if promoteReplacement(link) { return }
+    if let remoteIdentity = link.remoteIdentity { closeDuplicates(of: remoteIdentity) }
     switch link.channelKind {
     case .messages: delegate?.peerHub(self, connectedTo: link.member.id)
     case .guarded: delegate?.peerHubChangedGuardedSockets(self)
@@ -221,7 +227,7 @@ extension PeerHub {
     }
   }
 
-  func linkClosed(_ link: OutgoingLink, reset: Bool, unsent: [PeerFrame]) {
+  func linkClosed(_ link: OutgoingPeerLink, reset: Bool, unsent: [PeerFrame]) {
     switch link.channelKind {
     case .messages:
       let loss = LinkLoss(direction: .outgoing, reset: reset, unsent: unsent)
@@ -231,107 +237,113 @@ extension PeerHub {
     }
   }
 
-  func link(_ link: OutgoingLink, failed failure: LinkFailure) {
+  func link(_ link: OutgoingPeerLink, failed failure: PeerLinkError) {
     guard link.channelKind == .messages else { return }
     delegate?.peerHub(self, cannotReach: link.member.id, failure)
   }
 
-  /// A member refuses this node because another process runs as it.
-  func wasDoubted() {
-    delegate?.peerHub(self, metCopyOf: view.identity.node, at: ownAddress)
-    guard !isDoubted else { return }
-    isDoubted = true
+  /// A member rejected this node because another process uses its ID.
+  func handleDuplicateRejection() {
+    delegate?.peerHub(self, foundDuplicateOf: view.identity.node, at: ownAddress)
+    guard !isSuspectedDuplicate else { return }
+    isSuspectedDuplicate = true
     connect()
   }
 
-  /// Nobody else is there: who refused this node had not noticed yet that it was started anew.
-  private func foundItself() {
-    isDoubted = false
-    _ = links.remove(LinkKey(peer: view.identity.node, channel: .messages))?.stop()
+  /// This node reached itself, so there is no duplicate: the peer had not noticed its restart yet.
+  private func clearDuplicateSuspicion() {
+    isSuspectedDuplicate = false
+    _ = links.remove(PeerConnectionKey(peer: view.identity.node, channel: .messages))?.stop()
   }
 
-  /// Who came in while the member itself could not be reached, and runs on a copy of its disk.
-  private func endCopies(of member: Handshake.Identity) {
-    let copies = arrivals.removeAll { _, arrival in
-      arrival.hello.map { member.isCopied(by: $0.identity) } ?? false
+  /// Closes connections from processes on a copy of the member's disk, accepted while the member
+  /// was unreachable.
+  private func closeDuplicates(of member: Handshake.Identity) {
+    let copies = incomingConnections.removeAll { _, connection in
+      connection.hello.map { member.isDuplicated(by: $0.identity) } ?? false
     }
     for (_, copy) in copies { copy.close() }
   }
 
-  func link(_ link: OutgoingLink, metDisk disk: DiskIncarnation, _ level: Level) {
+  func link(_ link: OutgoingPeerLink, foundDisk disk: DiskIncarnation, _ level: FeatureLevel) {
     guard link.channelKind == .messages else { return }
-    delegate?.peerHub(self, met: link.member.id, on: disk, understanding: level)
+    delegate?.peerHub(self, identified: link.member.id, on: disk, supporting: level)
   }
 
-  /// - Parameter place: the dialer's address, for a person.
-  func judge(
-    _ hello: Handshake.Hello, from place: String, shownBy peer: ProvenPeer?
-  ) -> Handshake.Answer {
+  /// - Parameter endpoint: the remote address, for diagnostics.
+  func validate(
+    _ hello: Handshake.Hello, from endpoint: String, verifiedAs peer: VerifiedPeer?
+  ) -> Handshake.Response {
     let node = hello.identity.node
-    let answer =
+    let response =
       hasRemoved(peer) && hello.identity.cluster ?? view.identity.cluster == view.identity.cluster
       ? .refused(.unknownMember(node))
-      : Handshake.judge(
+      : Handshake.validate(
         hello, against: view,
-        beside: links[LinkKey(peer: node, channel: .messages)]?.namesake)
-    switch answer {
-    case .welcome: refusals[node] = nil
-    case .refused(.duplicateNode) where hello.identity == view.identity: foundItself()
-    case .refused(let refusal):
-      if refusal == .duplicateNode(node), hello.channel == .messages {
-        delegate?.peerHub(self, metCopyOf: node, at: place)
+        existing: links[PeerConnectionKey(peer: node, channel: .messages)]?.remoteIdentity)
+    switch response {
+    case .welcome: rejections[node] = nil
+    case .refused(.duplicateNode) where hello.identity == view.identity: clearDuplicateSuspicion()
+    case .refused(let rejection):
+      if rejection == .duplicateNode(node), hello.channel == .messages {
+        delegate?.peerHub(self, foundDuplicateOf: node, at: endpoint)
       }
-      if case .otherEpoch = refusal, let cluster = hello.identity.cluster,
+      if case .otherEpoch = rejection, let cluster = hello.identity.cluster,
         hello.channel == .messages
       {
-        let sighting = EpochSighting(cluster, node: node, address: place, source: .incoming)
-        delegate?.peerHub(self, metOtherEpoch: sighting)
+        let observation = EpochMismatchReport(
+          cluster, node: node, address: endpoint, source: .incoming)
+        delegate?.peerHub(self, foundOtherEpoch: observation)
       }
-      if refusals[node] != refusal, refusals.count < Limits.guests {
-        refusals[node] = refusal
-        logger.warning("rejected a connection from node \(node.number) at \(place): \(refusal)")
+      if rejections[node] != rejection, rejections.count < Limits.provisionalPeers {
+        rejections[node] = rejection
+        logger.warning(
+          "rejected a connection from node \(node.number) at \(endpoint): \(rejection)")
       }
     }
-    return answer
+    return response
   }
 
-  /// False when there is no room for it, or when the hub was closed while it came.
-  func strangerCame(_ handler: IncomingHandler) -> Bool {
-    guard !isClosed, strangers.count < Limits.strangers,
-      strangers.count + arrivals.count < Limits.incoming
+  /// Returns false if the connection limit is reached or the hub is closed.
+  func beginHandshake(_ handler: IncomingPeerHandler) -> Bool {
+    guard !isClosed, pendingHandshakes.count < Limits.pendingHandshakes,
+      pendingHandshakes.count + incomingConnections.count < Limits.incoming
     else { return false }
-    strangers[ObjectIdentifier(handler)] = handler
+    pendingHandshakes[ObjectIdentifier(handler)] = handler
     return true
   }
 
-  func strangerLeft(_ handler: IncomingHandler, _ reason: String?) {
-    strangers[ObjectIdentifier(handler)] = nil
-    // Who comes back every second is one line in the log.
-    guard let reason, reason != lastEnding else { return }
-    lastEnding = reason
+  func endHandshake(_ handler: IncomingPeerHandler, _ reason: String?) {
+    pendingHandshakes[ObjectIdentifier(handler)] = nil
+    // Log a repeated reason only once.
+    guard let reason, reason != lastCloseReason else { return }
+    lastCloseReason = reason
     logger.warning("closed an unauthenticated peer connection: \(reason)")
   }
 
-  func incomingOpened(_ handler: IncomingHandler, _ key: LinkKey, _ hello: Handshake.Hello) {
-    let older = arrivals[key]
-    arrivals[key] = handler
-    // One that takes the place of a plain connection lets that one end what it was saying.
+  func incomingOpened(
+    _ handler: IncomingPeerHandler, _ key: PeerConnectionKey, _ hello: Handshake.Hello
+  ) {
+    let older = incomingConnections[key]
+    incomingConnections[key] = handler
+    // If TLS replaces a plaintext connection, leave the old one open to drain.
     if older?.isEncrypted ?? true || !handler.isEncrypted { older?.close() }
-    invite(hello)
-    links[key]?.hurry()
+    addProvisionalPeer(hello)
+    links[key]?.retryNow()
   }
 
-  func incomingClosed(_ handler: IncomingHandler, _ key: LinkKey, reset: Bool) {
-    guard arrivals[key] === handler else { return }
-    arrivals[key] = nil
+  func incomingClosed(_ handler: IncomingPeerHandler, _ key: PeerConnectionKey, reset: Bool) {
+    guard incomingConnections[key] === handler else { return }
+    incomingConnections[key] = nil
     guard key.channel == .messages else { return }
     let loss = LinkLoss(direction: .incoming, reset: reset, unsent: [])
     delegate?.peerHub(self, disconnectedFrom: key.peer, loss)
   }
 
-  func incoming(_ handler: IncomingHandler, faulted fault: PeerFault, as key: LinkKey?) {
-    let peer = key.map { "node \($0.peer.number)" } ?? handler.place
-    logger.error("closed a peer connection from \(peer): \(fault.cause)")
+  func incoming(_ handler: IncomingPeerHandler, failed error: PeerError, as key: PeerConnectionKey?)
+  {
+    let peer = key.map { "node \($0.peer.number)" } ?? handler.remoteHost
+    logger.error("closed a peer connection from \(peer): \(error.cause)")
   }
 
   func deliver(_ frame: PeerFrame, from peer: NodeID, of cluster: ClusterID?) {
@@ -339,7 +351,7 @@ extension PeerHub {
       delegate?.peerHub(self, received: frame, from: peer)
       return
     }
-    delegate?.peerHub(self, takenInBy: cluster)
+    delegate?.peerHub(self, admittedTo: cluster)
   }
 
   func finishedReading() { delegate?.peerHubFinishedReading(self) }

@@ -1,53 +1,53 @@
 package import PeerProtocol
 package import RaftTypes
 
-/// What a hub tells its owner; everything on the hub's loop, and about the messages connections
-/// only.
+/// Receives a `PeerHub`'s events on its event loop. Connection events cover only the message
+/// channel.
 package protocol PeerHubDelegate: AnyObject {
-  /// In the order in which `peer` sent them.
+  /// Frames are delivered in the order in which `peer` sent them.
   func peerHub(_ hub: PeerHub, received frame: PeerFrame, from peer: NodeID)
-  /// Everything that had arrived on one connection was delivered: step it together now.
+  /// All frames of one read have been delivered and can be processed as a batch.
   func peerHubFinishedReading(_ hub: PeerHub)
-  /// Frames to `peer` will leave from now on.
+  /// The outgoing connection to `peer` is open.
   func peerHub(_ hub: PeerHub, connectedTo peer: NodeID)
-  /// The connections on which a guard says this node's last word are others than before: see
-  /// `PeerHub.guardedSockets`.
+  /// `PeerHub.guardedSockets` has changed.
   func peerHubChangedGuardedSockets(_ hub: PeerHub)
-  /// A connection of a pair ended; the hub dials again by itself.
+  /// A connection to or from `peer` closed. The hub reconnects automatically.
   func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: LinkLoss)
-  /// `peer` cannot be reached; told once for each new reason.
-  func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: LinkFailure)
-  /// `peer` answered, and it is on this disk, whether that is the one it was expected on or not;
-  /// told before what follows from it. `level` is the highest that both ends understand.
+  /// Called once for each new reason that `peer` cannot be reached.
+  func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: PeerLinkError)
+  /// `peer` reported its disk in a handshake, which may not be the expected one. Called before the
+  /// link opens or fails. `level` is the highest that both ends support.
   func peerHub(
-    _ hub: PeerHub, met peer: NodeID, on disk: DiskIncarnation, understanding level: Level)
-  /// Two processes say that they are `node`, on one disk: the one at `address` was refused, or is
-  /// why this one was. Told about once a second while both run.
-  func peerHub(_ hub: PeerHub, metCopyOf node: NodeID, at address: String)
+    _ hub: PeerHub, identified peer: NodeID, on disk: DiskIncarnation,
+    supporting level: FeatureLevel)
+  /// Two processes claim to be `node` with the same disk. The one at `address` was rejected, or
+  /// caused this one's rejection. Called about once a second while both run.
+  func peerHub(_ hub: PeerHub, foundDuplicateOf node: NodeID, at address: String)
   /// A handshake failed because the other node is in another recovery epoch. Reported for each
   /// attempt, and before `cannotReach`.
-  func peerHub(_ hub: PeerHub, metOtherEpoch sighting: EpochSighting)
-  /// To a hub that belongs to no cluster only: a member of `cluster`, which trusts this disk, has
-  /// begun to talk. The frame is dropped; it will be sent again.
-  func peerHub(_ hub: PeerHub, takenInBy cluster: ClusterID)
+  func peerHub(_ hub: PeerHub, foundOtherEpoch observation: EpochMismatchReport)
+  /// A member of `cluster` that trusts this disk sent a frame while this node has no cluster. The
+  /// frame is dropped and will be resent.
+  func peerHub(_ hub: PeerHub, admittedTo cluster: ClusterID)
 }
 
 /// Why there is no connection to a peer.
-package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The peer refuses this node; retried slowly, but only an operator can change it.
-  case refused(Handshake.Refusal)
-  /// Who answered is not whom this node's membership means.
-  case unsuitable(Handshake.Refusal)
-  /// Nobody answers there, or not as a peer does.
+package enum PeerLinkError: Error, Hashable, Sendable, CustomStringConvertible {
+  /// The peer rejected this node. Retried slowly, since it needs an operator.
+  case refused(Handshake.Rejection)
+  /// The responding node does not match this node's membership.
+  case unexpectedPeer(Handshake.Rejection)
+  /// The connection or the handshake failed.
   case unreachable(String)
 
   package var description: String {
     switch self {
-    case .refused(let refusal): "the peer rejects this node: \(refusal)"
-    case .unsuitable(.replacedDisk(let disk)):
+    case .refused(let rejection): "the peer rejects this node: \(rejection)"
+    case .unexpectedPeer(.replacedDisk(let disk)):
       "the peer's disk ID is no longer \(disk); replication resumes once the leader has "
         + "admitted the new disk"
-    case .unsuitable(let refusal): "unexpected peer: \(refusal)"
+    case .unexpectedPeer(let rejection): "unexpected peer: \(rejection)"
     case .unreachable(let reason): "cannot reach \(reason)"
     }
   }

@@ -1,34 +1,34 @@
 package import NIOCore
 package import RaftTypes
 
-/// Encrypts the connections between members, and proves who is at the other end. On the hub's loop.
+/// Provides TLS and authentication for peer connections. Called on the hub's event loop.
 package protocol PeerSecurity: AnyObject {
-  /// Whether members that do not encrypt are talked to, too: while a cluster changes over.
-  var allowsPlain: Bool { get }
-  /// A handler that stands between a connection that came in and its socket.
-  func answering() throws -> any ChannelHandler
-  /// The same for a connection that this node dials.
-  func dialing() throws -> any ChannelHandler
-  /// Whose certificate the other end has shown; nil: no member's.
-  func peer(on channel: any Channel) -> ProvenPeer?
-  /// This node's signature: `PeerProtocol.LastWord` says under what.
+  /// Whether plaintext peers are also accepted, as during a migration to TLS.
+  var allowsPlaintext: Bool { get }
+  /// The TLS handler for an accepted connection.
+  func makeServerHandler() throws -> any ChannelHandler
+  /// The TLS handler for an outgoing connection.
+  func makeClientHandler() throws -> any ChannelHandler
+  /// The member in the remote certificate, or nil if it is not a member certificate.
+  func peer(on channel: any Channel) -> VerifiedPeer?
+  /// Signs a release notice with this node's key.
   func sign(_ bytes: [UInt8]) -> [UInt8]?
 }
 
-/// A member as its certificate names it.
-package struct ProvenPeer: Sendable {
+/// A member identified by its TLS certificate.
+package struct VerifiedPeer: Sendable {
   package let node: NodeID
-  /// The membership that stood when it was let in.
+  /// The membership index at which the member was admitted.
   package let since: LogIndex
-  /// Whether the first was signed by the second.
-  package let signed: @Sendable (_ bytes: [UInt8], _ signature: [UInt8]) -> Bool
+  /// Checks the member's signature of `bytes`.
+  package let verify: @Sendable (_ bytes: [UInt8], _ signature: [UInt8]) -> Bool
 
   package init(
     node: NodeID, since: LogIndex,
-    signed: @escaping @Sendable (_ bytes: [UInt8], _ signature: [UInt8]) -> Bool
+    verify: @escaping @Sendable (_ bytes: [UInt8], _ signature: [UInt8]) -> Bool
   ) {
     self.node = node
     self.since = since
-    self.signed = signed
+    self.verify = verify
   }
 }

@@ -6,9 +6,9 @@ internal import NIOCore
 enum SocketOptions {
   typealias Pair = (ChannelOptions.Types.SocketOption, SocketOptionValue)
 
-  /// Frames leave at once, and a peer that vanished is noticed within seconds, also by a side that
-  /// only reads: after 5 s of silence a probe, then every 2 s, three in all.
-  static func connection(_ timing: PeerTiming) -> [Pair] {
+  /// Disables Nagle's algorithm and enables keepalive, so that even a read-only side detects a dead
+  /// peer: three probes, 2 s apart, after 5 s idle.
+  static func connection(_ timing: PeerTimeouts) -> [Pair] {
     [
       (.tcpOption(.tcp_nodelay), 1),
       (.socketOption(.so_keepalive), 1),

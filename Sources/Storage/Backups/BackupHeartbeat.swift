@@ -2,8 +2,8 @@ internal import BinaryCodec
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// A node's record that a state contains every write that was committed before a time. It tells an
-/// idle cluster from backups that did not run.
+/// Records that `state` contains every write committed before `time`. Distinguishes an idle cluster
+/// from backups that stopped running.
 struct BackupHeartbeat {
   let state: SnapshotDescriptor
   let time: LogTime
@@ -17,7 +17,8 @@ struct BackupHeartbeat {
 }
 
 extension BackupHeartbeat {
-  /// Nil if the file is gone or damaged, which only proves less.
+  /// Returns nil if the file is missing or corrupt. That is safe: it only shortens the period known
+  /// to be complete.
   init?(_ file: BackupFile, in files: some FileSystem) {
     guard var reader = try? SnapshotReader(files, path: file.name), let chunk = try? reader.next()
     else { return nil }

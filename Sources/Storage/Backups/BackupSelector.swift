@@ -21,8 +21,8 @@ package struct BackupSelector: Hashable, Sendable, CustomStringConvertible {
     (number, epochWord) = (cluster.number, allEpochs ? nil : cluster.epochWord)
   }
 
-  /// One for each history among these clusters. The epochs of a cluster continue one another,
-  /// unless two independent recoveries arrived at the same epoch.
+  /// One selector per independent history. A cluster's epochs form one history, unless two separate
+  /// recoveries reached the same epoch number.
   package static func histories(of clusters: [ClusterID]) -> [BackupSelector] {
     var distinct: [ClusterID] = []
     for cluster in clusters where !distinct.contains(cluster) { distinct.append(cluster) }

@@ -4,10 +4,10 @@ package import KeyValueStore
 package import RaftTypes
 package import WriteAheadLog
 
-/// Writes one node's files of a backup directory, and touches no others.
+/// Writes one node's files in a backup directory, leaving other nodes' files untouched.
 ///
-/// Entries are packed as a snapshot is: compressed, with checksums, and under the hash of the state
-/// that the last of them leaves.
+/// Log files use the snapshot file format: compressed and checksummed, with the state hash after
+/// their last entry in the header.
 package struct BackupWriter<Files: FileSystem> {
   private let files: Files
   private let cluster: ClusterID
@@ -21,12 +21,12 @@ package struct BackupWriter<Files: FileSystem> {
 
   private func isOwn(_ file: BackupFile) -> Bool { file.cluster == cluster && file.node == node }
 
-  /// What this node has written so far. Removes what a crash left half written.
-  package func open() throws(FileFault) -> [BackupFile] {
+  /// Lists this node's backup files and removes partial files left by a crash.
+  package func open() throws(FileSystemError) -> [BackupFile] {
     let names = try files.list("")
-    let ending = ".partial"
-    for name in names where name.hasSuffix(ending) {
-      guard BackupFile(name: String(name.dropLast(ending.count))).map(isOwn) == true else {
+    let suffix = ".partial"
+    for name in names where name.hasSuffix(suffix) {
+      guard BackupFile(name: String(name.dropLast(suffix.count))).map(isOwn) == true else {
         continue
       }
       try files.remove(name)
@@ -36,22 +36,22 @@ package struct BackupWriter<Files: FileSystem> {
 
   /// The header of a file; nil if that is missing or truncated.
   package func header(of file: BackupFile) -> SnapshotDescriptor? {
-    try? BackupAudit.open(file, in: files).descriptor
+    try? BackupVerifier.open(file, in: files).descriptor
   }
 
-  /// The cluster of a file that makes a restore from this directory fail, or return another
-  /// cluster's state. Earlier epochs do neither.
-  package func foreignCluster() throws(FileFault) -> ClusterID? {
+  /// The ID of another cluster or epoch whose files would make a restore from this directory fail
+  /// or return the wrong state. Earlier epochs of this cluster are harmless.
+  package func foreignCluster() throws(FileSystemError) -> ClusterID? {
     try files.list("").lazy.compactMap { BackupFile(name: $0)?.cluster }.first {
       $0.number != cluster.number || $0.epoch >= cluster.epoch && $0 != cluster
     }
   }
 
-  /// Writes a log file; none for no entries.
-  /// - Parameter end: the state after the last of them.
+  /// Writes a log file, or returns nil if `entries` is empty.
+  /// - Parameter end: the state after the last entry.
   package func write(
     _ entries: ArraySlice<Entry>, _ end: SnapshotDescriptor, now: UInt64
-  ) throws(LogFault) -> BackupFile? {
+  ) throws(LogError) -> BackupFile? {
     guard let first = entries.first else { return nil }
     var bytes = ByteWriter(capacity: entries.reduce(0) { $0 + EntryFormat.size(of: $1) })
     for entry in entries { EntryFormat.write(entry, to: &bytes) }
@@ -60,16 +60,15 @@ package struct BackupWriter<Files: FileSystem> {
     return file
   }
 
-  /// Writes a snapshot.
-  /// - Parameters:
-  ///   - rest: is called with the bytes of each step, and may take its time.
-  ///   - decodes: whether the state in the file of that name can be loaded.
+  /// Writes and verifies a snapshot.
+  /// - Parameter throttle: called with the size of each chunk written. May block.
+  /// - Parameter canDecode: checks that the state in the named file can be loaded.
   package func write(
-    _ view: StoreView, _ descriptor: SnapshotDescriptor, now: UInt64, rest: (Int) -> Void,
-    decodes: (String) -> Bool
-  ) throws(LogFault) -> BackupFile {
+    _ view: StoreView, _ descriptor: SnapshotDescriptor, now: UInt64, throttle: (Int) -> Void,
+    canDecode: (String) -> Bool
+  ) throws(LogError) -> BackupFile {
     let file = file(.snapshot, from: 1, descriptor, now)
-    try write(file, descriptor, SnapshotEncoder(view), rest: rest, decodes: decodes)
+    try write(file, descriptor, SnapshotEncoder(view), throttle: throttle, canDecode: canDecode)
     return file
   }
 
@@ -77,7 +76,7 @@ package struct BackupWriter<Files: FileSystem> {
   /// - Parameter snapshot: the start of the chain that leads to `state`.
   package func writeHeartbeat(
     _ state: SnapshotDescriptor, at time: LogTime, after snapshot: BackupFile
-  ) throws(LogFault) {
+  ) throws(LogError) {
     try write(snapshot.heartbeat, state, [BackupHeartbeat(state: state, time: time).body])
   }
 
@@ -85,25 +84,26 @@ package struct BackupWriter<Files: FileSystem> {
     _ kind: BackupFile.Kind, from first: UInt64, _ end: SnapshotDescriptor, _ now: UInt64
   ) -> BackupFile {
     BackupFile(
-      kind: kind, made: now, cluster: cluster, node: node,
+      kind: kind, createdAt: now, cluster: cluster, node: node,
       entries: first...end.position.index.number)
   }
 
   private func write(
     _ file: BackupFile, _ end: SnapshotDescriptor, _ chunks: some Sequence<[UInt8]>,
-    rest: (Int) -> Void = { _ in }, decodes: (String) -> Bool = { _ in true }
-  ) throws(LogFault) {
+    throttle: (Int) -> Void = { _ in }, canDecode: (String) -> Bool = { _ in true }
+  ) throws(LogError) {
     var writer = try SnapshotWriter(files, end, name: file.name)
     for chunk in chunks {
       try writer.append(chunk[...])
-      rest(chunk.count)
+      throttle(chunk.count)
     }
     _ = try writer.finish()
-    do throws(LogFault) {
+    do throws(LogError) {
       try SnapshotReader(files, path: file.name).verify()
-      guard decodes(file.name) else {
+      guard canDecode(file.name) else {
         throw .damaged(
-          Damage(path: file.name, offset: 0, finding: "the snapshot's state cannot be decoded"))
+          CorruptionReport(
+            path: file.name, offset: 0, finding: "the snapshot's state cannot be decoded"))
       }
     } catch {
       try? files.remove(file.name)
@@ -111,10 +111,10 @@ package struct BackupWriter<Files: FileSystem> {
     }
   }
 
-  /// Leaves the newest intact snapshots, and everything after the oldest of them. A damaged
-  /// snapshot does not count: the one before it has to stand in for it.
-  /// - Parameter corrupt: snapshots whose damage does not show in their headers.
-  package func prune(keeping count: Int, corrupt: [BackupFile] = []) throws(FileFault) {
+  /// Keeps the newest `count` intact snapshots and all files after the oldest of them. Corrupt
+  /// snapshots do not count, because a restore needs their predecessors.
+  /// - Parameter corrupt: snapshots known to be corrupt despite valid headers.
+  package func prune(keeping count: Int, corrupt: [BackupFile] = []) throws(FileSystemError) {
     let own = BackupFile.all(try files.list("")).filter(isOwn)
     let intact = own.filter {
       $0.kind == .snapshot && !corrupt.contains($0) && header(of: $0) != nil

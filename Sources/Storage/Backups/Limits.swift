@@ -1,24 +1,28 @@
-/// The bounds of backups.
+/// Timing and size limits for backups.
 package enum Limits {
-  /// Entries are written when so many seconds have passed, or so many bytes have come together: a
-  /// busy cluster makes 8,640 files a day, and the newest ten seconds are in none.
+  /// A log file is written after this many seconds or `logBytes` of entries. A busy cluster writes
+  /// 8,640 files a day, and the last ten seconds are not yet backed up.
   package static let logSeconds = 10
   package static let logBytes = 8 << 20
-  /// Groups of entries that may wait for a slow disk, some 128 MiB. What comes then is given up.
+  /// The maximum entry batches queued for a slow disk, about 128 MiB. Further batches are dropped.
   package static let waitingLogs = 16
-  /// A snapshot that failed is not tried again sooner: it may fill the disk each time.
+  /// The minimum delay before retrying a failed snapshot, which may fill the disk on every attempt.
   static let retrySeconds: UInt64 = 60
-  /// The directory is audited with every timed write, but not with every one of a burst.
+  /// The minimum interval between backup verifications: one runs with every periodic write, but not
+  /// with every write of a burst.
   package static let auditSeconds: UInt64 = 5
-  /// Files whose headers one audit reads, some 20 ms: a busy day's chain takes 90 seconds.
+  /// File headers read per verification, in about 20 ms. Checking a busy day's files takes 90
+  /// seconds.
   static let probedFiles = 1000
-  /// Bytes that one audit reads in full, on average: 70 GB a day.
+  /// The average bytes fully read per verification: 70 GB a day.
   static let scrubbedBytes = 8 << 20
-  /// A node that has not caught up with a quorum for so long reports that its backups fail. An
-  /// election takes far less.
+  /// A node that has not caught up with a quorum for this long reports its backups as failing.
+  /// Elections take far less time.
   package static let unconfirmedSeconds = 30
-  /// What a stopping node spends on its last files and their copy; systemd waits 15 seconds.
+  /// The time allowed at shutdown for writing and copying the final files. systemd waits 15
+  /// seconds.
   package static let stopSeconds = 10
-  /// Bytes of one file's entries that are read at most: far more than one turn adds to `logBytes`.
+  /// The maximum uncompressed size read from one log file: far more than `logBytes` plus one
+  /// event-loop iteration's entries.
   static let readBytes = 1 << 30
 }

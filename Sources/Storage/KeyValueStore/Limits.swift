@@ -1,119 +1,127 @@
-/// The store's bounds; each is the same on every replica, because it decides what a command does.
+/// The store's limits. They affect command results, so they must be the same on every replica.
 enum Limits {
-  /// Items of one page: with `pageBytes` and 41 bytes of metadata an item, a page stays below 8
-  /// MiB encoded, half of the longest frame between nodes.
+  /// The maximum items per page. With `pageBytes` and 41 bytes of metadata per item, an encoded
+  /// page stays below 8 MiB, half the maximum peer frame.
   static let pageItems = 65_536
-  /// Items of the longest page that is no scan: some 30 µs of copying.
-  static let itemsAtOnce = 128
-  /// Versions of one key that are walked for a read that is no scan: some 10 µs, when memory must
-  /// be waited for with each.
-  static let versionsAtOnce = 128
-  /// Bytes of keys and values in one page, and in all pages of one transaction; twice the largest
-  /// value that the API admits by default would do.
+  /// The largest page that is read inline instead of on a background thread: about 30 µs of
+  /// copying.
+  static let inlineReadItems = 128
+  /// The maximum versions of one key that an inline read traverses: about 10 µs if each is a cache
+  /// miss.
+  static let inlineReadVersions = 128
+  /// The maximum key and value bytes in one page, and in all pages of one transaction. Twice the
+  /// API's default maximum value size would suffice.
   static let pageBytes = 4 << 20
-  /// Bytes of keys and previous values that one command may ask for; it shares the longest frame
-  /// with the pages.
+  /// The maximum bytes of previous key-value pairs that one command may return. They share a frame
+  /// with its pages.
   static let previousBytes = 4 << 20
-  /// From level 4 on a previous value counts at least this much, which bounds their number at some
-  /// 200,000. With their metadata, more would exceed a frame or what an HTTP client is sent at
-  /// once, and the result of a deletion that was applied would be lost.
+  /// From feature level 4, the minimum size charged per previous value, which caps their number at
+  /// about 200,000. With metadata, more would exceed a frame or an HTTP response, and the result of
+  /// an applied deletion would be lost.
   static let previousItemBytes = 20
-  /// Keys that one entry deletes one by one, some 2 µs each; ranges with more are cut out whole.
-  static let deletedSingly = 128
-  /// Keys that the comparisons of one transaction look at, some 50 ns each, while all other
-  /// writes wait. A store that has more may be looked through once.
+  /// The maximum keys that one log entry deletes individually, at about 2 µs each. Larger ranges
+  /// become a `RangeDeletion`.
+  static let tombstoneLimit = 128
+  /// The maximum keys that one transaction's comparisons visit, at about 50 ns each, while all
+  /// other writes wait. A larger store may still be scanned once.
   static let comparedKeys = 3_000_000
-  /// Superseded versions dropped with each entry after a compaction, beside two for each one that
-  /// the entry adds, so that the backlog of any load has an end. One costs a replica 1 to 2 µs: at
-  /// 15,000 entries a second, 14 with each would take a third of two processors.
+  /// Compacted versions freed per log entry, plus two for each version the entry adds, so the
+  /// backlog drains under any load. Each costs 1 to 2 µs: at 15,000 entries/s, 14 per entry would
+  /// use a third of two CPUs.
   static let collectedPerEntry = 2
-  /// And so many for each millisecond of log time since the entry before, for loads of few entries;
-  /// at most so many at once, which takes 1 to 2 ms.
+  /// Additional versions freed per millisecond of log time since the previous entry, for light
+  /// loads. Capped at `collectionBatch`, which takes 1 to 2 ms.
   static let collectedPerMillisecond: UInt64 = 20
-  static let collectedAtOnce: UInt64 = 1000
-  /// Sessions at one time. A view copies their table when the next write follows: 0.6 MB.
+  static let collectionBatch: UInt64 = 1000
+  /// The maximum concurrent sessions. The first write after a view is taken copies the session
+  /// table: 0.6 MB.
   static let sessions = 10_000
-  /// Claims of the virtual IP in a snapshot: what the ledger keeps, and no more.
+  /// The maximum VIP claims in a snapshot, equal to the number that `VIPClaimHistory` keeps.
   static let claims = 64
-  /// Longest remembered answer, in bytes: with all sessions in use they hold 40 MB.
-  static let answerBytes = 4096
-  /// Dropped beside that with an entry that came because nobody writes: some 5 ms.
+  /// The maximum size of a cached response in bytes: 40 MB in total with all sessions in use.
+  static let responseBytes = 4096
+  /// Additional versions freed by the entry that the leader proposes when there are no writes:
+  /// about 5 ms.
   static let collectedWhenIdle = 4000
   /// A session lives between one second and one day after its last use, in milliseconds.
   static let sessionLifetime: ClosedRange<UInt64> = 1000...86_400_000
-  /// Leases at one time, some 100 bytes each; see `Quota`.
+  /// The quota of concurrent leases, which take about 100 bytes each.
   static let leases = 1_000_000
-  /// Leases and their keys, counted together, that one entry ends: some 10 ms. The next ones follow
-  /// at once.
-  static let endedAtOnce = 4000
-  static let leasesListedAtOnce = 1000
-  /// Keys of a lease in one answer, and their bytes: some 1 ms.
-  static let leaseKeysAtOnce = 1000
-  static let leaseKeyBytesAtOnce = 1 << 20
-  /// By how many milliseconds the leader's clock may be ahead of what the log says: it says so
-  /// every 250.
+  /// The maximum leases and keys, combined, that one entry expires: about 10 ms. The next batch
+  /// follows immediately.
+  static let leaseExpiryBatch = 4000
+  static let leasesPerPage = 1000
+  /// The maximum count and total size of a lease's keys in one response: about 1 ms.
+  static let leaseKeysPerPage = 1000
+  static let leaseKeyBytesPerPage = 1 << 20
+  /// How many milliseconds the leader's lease clock may be ahead of the logged value, which is
+  /// updated every 250 ms.
   static let clockSlack: UInt64 = 300
   /// A lease lives between a second and a hundred years, in milliseconds.
   static let leaseTime: ClosedRange<UInt64> = 1000...3_155_760_000_000
-  /// How long the name of a write is remembered, in milliseconds.
-  static let operationTime: UInt64 = 600_000
-  /// By how much one entry makes the names older at most: what a wrong date costs of that.
-  static let operationStep: UInt64 = 1000
-  /// Names and answers together, in bytes: some 300,000 short ones, or 500 a second. See `Quota`.
-  static let operationBytes = 64 << 20
-  static let operationsForgottenAtOnce = 16
-  /// Seconds whose last revision is known: a day of writes in each, at 16 bytes.
-  static let moments = 100_000
-  /// Longest name of a write or of a lock.
+  /// How long an idempotency key is retained, in milliseconds.
+  static let idempotencyRetention: UInt64 = 600_000
+  /// The most that one entry can age idempotency keys, in milliseconds. Bounds the effect of a wall
+  /// clock jump.
+  static let idempotencyClockStep: UInt64 = 1000
+  /// The byte quota for idempotency keys and their responses: about 300,000 short ones, or 500 per
+  /// second.
+  static let idempotencyBytes = 64 << 20
+  static let idempotencyExpiryBatch = 16
+  /// The maximum revision timestamps kept, at 16 bytes each: one per second for more than a day.
+  static let timestamps = 100_000
+  /// The maximum length of an idempotency key or a lock name.
   static let nameBytes = 1024
-  /// See `Store.resume`: ten times what the fastest cluster writes.
+  /// Revisions reserved per second of wall time by `Store.resume`: ten times the highest write
+  /// rate.
   static let revisionsPerSecond: UInt64 = 1_000_000
-  /// How far a state goes on that is ahead of the clock: eleven days of as many.
-  static let revisionLeap: UInt64 = 1_000_000_000_000
-  /// The highest revision that a command may raise the store to: as many again stay below 2^53.
+  /// The revision jump for a restored state that is ahead of the wall clock: eleven days at
+  /// `revisionsPerSecond`.
+  static let revisionJump: UInt64 = 1_000_000_000_000
+  /// The highest revision that a command may raise the store to, leaving equal headroom below 2^53.
   static let raisedRevision: UInt64 = 1 << 52
-  /// Service addresses of a cluster, and nodes that hold none of them for the time being. See
-  /// docs/guides/ADDRESSES.md.
+  /// The maximum service addresses and drained nodes per cluster. See docs/guides/ADDRESSES.md.
   static let services = 256
   static let drainedNodes = 256
-  /// Users and roles; a change of them is written out whole for the hash: with so many some 2 ms.
+  /// The maximum users and roles. Every auth change rehashes the whole table, which takes about 2
+  /// ms at these limits.
   static let users = 10_000
   static let roles = 1000
-  static let rolesOfUser = 100
-  static let permissionsOfRole = 1000
-  static let rightsNameBytes = 128
-  /// Changes in one answer to a watch: some 2 ms of copying.
-  static let changesAtOnce = 2000
-  /// Revisions that are searched for one such answer: a few milliseconds.
-  static let revisionsSearchedAtOnce = 50_000
-  /// So few changes are found faster in the index than in the trees, whatever the range.
+  static let rolesPerUser = 100
+  static let permissionsPerRole = 1000
+  static let authNameBytes = 128
+  /// The maximum events in one watch response: about 2 ms of copying.
+  static let changesPerPage = 2000
+  /// The maximum revisions searched for one watch response: a few milliseconds.
+  static let revisionsSearchedPerPage = 50_000
+  /// Up to this many changes, searching the revision index is faster than searching the trees, for
+  /// any range.
   static let changesWithoutTrees = 32
-  /// Puts and deletes of one transaction, which the log's decoder enforces; and the records that
-  /// they can make.
-  static let writesOfTransaction: UInt16 = 1024
-  static let recordsOfTransaction = Int(writesOfTransaction) + deletedSingly
-  /// Records that leave the index between two entries, after a compaction.
+  /// The maximum puts and deletes per transaction, enforced by the command decoder, and the records
+  /// they can create.
+  static let writesPerTransaction: UInt16 = 1024
+  static let recordsPerTransaction = Int(writesPerTransaction) + tombstoneLimit
+  /// Compacted records trimmed from the revision index per call to `Store.freeDropped`.
   static let trimmedWhenIdle = 500
-  /// See `WorkBudget`: how many of these make one item of work.
+  /// The number of key visits, copies, old versions or bytes that count as one `WorkBudget` item.
   static let visitsPerItem = 16
   static let copiesPerItem = 8
   static let oldVersionsPerItem = 4
   static let bytesPerItem = 4096
-  /// The work of a change of users or roles.
-  static let rightsItems = 1000
-  /// The work of a read-only transaction that is no scan: some 0.4 ms.
-  static let transactionItemsAtOnce = 200
-  /// IDs in one time slot of the leases that are searched when one of them ends.
-  static let slotSearchedAtOnce = 1024
-  /// Bytes of one snapshot chunk, the last one excepted: a frame that a busy link carries in about
-  /// 2 ms.
+  /// The `WorkBudget` cost of a change to users or roles.
+  static let authChangeWork = 1000
+  /// The most work items for a read-only transaction that runs inline: about 0.4 ms.
+  static let inlineTransactionWork = 200
+  /// The largest expiry bucket that is searched to remove the ID of a revoked lease.
+  static let expiryBucketSearch = 1024
+  /// The size of each snapshot chunk except the last. A busy link transfers one in about 2 ms.
   static let chunkBytes = 256 << 10
-  /// How many bytes of a chunk are first used to complete a record that began in the chunk before:
-  /// most records are shorter.
-  static let firstPiece = 4 << 10
+  /// The bytes initially taken from a chunk to complete a record that began in the previous one.
+  /// Most records are shorter.
+  static let firstChunk = 4 << 10
   /// Bytes of a record that a snapshot's writer prefetches. In a longer one the processor
   /// prefetches the rest by itself.
-  static let fetchedBytes = 1024
+  static let prefetchBytes = 1024
   /// Longest key or value in a snapshot: the longest payload of a log entry.
   static let fieldBytes = 16 << 20
 }

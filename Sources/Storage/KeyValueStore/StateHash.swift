@@ -1,6 +1,6 @@
-/// A 64-bit fingerprint of state: folded 128-bit products, the construction of wyhash. Equal on
-/// every machine. It is made to find errors, not attacks: somebody who chooses the keys could build
-/// a collision.
+/// A platform-independent 64-bit hash of state, using folded 128-bit products as in wyhash. It
+/// detects errors but is not cryptographic: an attacker who chooses the keys could construct a
+/// collision.
 struct StateHash {
   private(set) var value: UInt64
 
@@ -11,20 +11,21 @@ struct StateHash {
     value = Self.fold(number ^ 0xa076_1d64_78bd_642f, value ^ 0xe703_7ed1_a0b4_28db)
   }
 
-  /// The bytes and their number.
+  /// Mixes in the bytes and their length.
   mutating func combine(_ bytes: UnsafeRawBufferPointer) {
-    var at = 0
+    var offset = 0
     if let base = bytes.baseAddress {
-      while at + 16 <= bytes.count {
-        let a = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: at, as: UInt64.self))
-        let b = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: at + 8, as: UInt64.self))
+      while offset + 16 <= bytes.count {
+        let a = UInt64(littleEndian: base.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+        let b = UInt64(
+          littleEndian: base.loadUnaligned(fromByteOffset: offset + 8, as: UInt64.self))
         value = Self.fold(a ^ 0x8ebc_6af0_9c88_c6e3, b ^ value)
-        at += 16
+        offset += 16
       }
     }
-    while at < bytes.count {
-      combine(KeyOrder.head(bytes, skip: at))
-      at += 8
+    while offset < bytes.count {
+      combine(KeyOrder.keyPrefix(bytes, skip: offset))
+      offset += 8
     }
     combine(UInt64(bytes.count))
   }
@@ -36,7 +37,7 @@ struct StateHash {
   }
 }
 
-extension Record {
+extension VersionRecord {
   /// Depends on every field, the key and the value.
   var stateHash: UInt64 {
     var hash = StateHash(seed: 1)
@@ -47,7 +48,7 @@ extension Record {
     hash.combine(key)
     hash.combine(value)
     if info.order != 0 { hash.combine(UInt64(info.order)) }
-    if info.past == .imported { hash.combine(UInt64.max) }
+    if info.versionEncoding == .imported { hash.combine(UInt64.max) }
     return hash.value
   }
 }

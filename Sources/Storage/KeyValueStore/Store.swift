@@ -17,26 +17,26 @@ public import RaftTypes
 /// ```
 public struct Store: Sendable {
   var contents: StoreView
-  // Beside `contents`, so that views do not share it: it is rebuilt when a snapshot is read.
-  var garbage = Garbage()
-  var severance = Severance()
-  /// Leases from which the present command has taken a key.
-  var vacated: [UInt64] = []
-  /// See `Limits.deletedSingly`; tests choose less.
-  var deletedSingly = Limits.deletedSingly
+  // Kept outside `contents` so that views do not share it. Rebuilt when a snapshot is restored.
+  var garbage = GarbageQueue()
+  var reclaimer = VersionReclaimer()
+  /// Leases from which the current command has detached a key.
+  var detachedLeases: [UInt64] = []
+  /// The maximum keys that one entry deletes with individual tombstones. Tests lower it.
+  var tombstoneLimit = Limits.tombstoneLimit
 
   /// Empty, at revision 1, nothing applied.
   public init() { contents = StoreView() }
 
-  init(contents: StoreView, garbage: Garbage) {
+  init(contents: StoreView, garbage: GarbageQueue) {
     self.contents = contents
     self.garbage = garbage
   }
 
-  /// Applies the command of one entry, whole or not at all.
+  /// Applies one entry's command atomically.
   ///
-  /// Bytes that are no command are answered `.refused(.malformed)`, on every replica alike.
-  /// - Precondition: `index` follows the last applied one.
+  /// Undecodable bytes yield `.refused(.malformed)` on every replica.
+  /// - Precondition: `index` follows the last applied index.
   public mutating func apply(
     _ command: Bytes, at index: LogIndex, time: LogTime
   ) -> CommandResult {
@@ -46,32 +46,33 @@ public struct Store: Sendable {
   mutating func apply(decoded command: consuming Command?, at index: LogIndex, time: LogTime)
     -> CommandResult
   {
-    let (elapsed, kept) = (note(index, time), contents.historyCount)
+    let (elapsed, kept) = (advanceApplied(index, time), contents.historyCount)
     defer {
-      if !vacated.isEmpty { endVacatedLeases() }
-      // An entry that came to free history leaves less of it than there was.
+      if !detachedLeases.isEmpty { removeEmptyImplicitLeases() }
+      // The difference is negative if the entry itself freed history.
       collectGarbage(elapsed: elapsed, added: max(0, contents.historyCount - kept))
     }
     guard let command, command.level <= contents.level else { return result(.refused(.malformed)) }
-    if contents.rights.isEnabled, let refusal = contents.refusal(of: command) {
-      return result(.refused(refusal))
+    if contents.auth.isEnabled, let rejection = contents.rejection(of: command) {
+      return result(.refused(rejection))
     }
     guard let stamp = command.stamp else { return execute(command) }
-    switch contents.sessions.judge(
+    switch contents.sessions.deduplicate(
       stamp, at: contents.appliedTime, revision: contents.revision, for: command.caller?.name)
     {
-    case .answered(let result): return result
+    case .respond(let result): return result
     case .new:
       let result = execute(command)
-      contents.sessions.remember(result, for: stamp)
+      contents.sessions.cache(result, for: stamp)
       return result
     }
   }
 
-  /// Applies one entry of the log, whatever it carries.
+  /// Applies a log entry of any kind.
   ///
-  /// Besides commands it notes who claimed the virtual IP. Index and time move on with every entry.
-  /// - Returns: the answer to a command; nil for every other entry.
+  /// Besides commands, this records VIP claims and feature levels. Every entry advances the applied
+  /// index and time.
+  /// - Returns: the result of a command, or nil for other entries.
   /// - Precondition: the entry follows the last applied one.
   public mutating func apply(_ entry: Entry) -> CommandResult? {
     switch entry.payload {
@@ -79,35 +80,37 @@ public struct Store: Sendable {
     case .genesis, .membership, .snapshotMark: advance(to: entry.index, time: entry.logTime)
     case .termStart(let bytes):
       advance(to: entry.index, time: entry.logTime)
-      // A node without a virtual IP says nothing there.
-      guard let claim = try? AddressClaim(decoding: bytes) else { return nil }
+      // A leader without a virtual IP includes no claim.
+      guard let claim = try? VIPClaim(decoding: bytes) else { return nil }
       contents.addresses.claim(claim, in: entry.term, at: entry.logTime)
     case .level(let level):
       advance(to: entry.index, time: entry.logTime)
       contents.level = max(contents.level, level)
-      if contents.level >= OperationTable.uniqueNames { contents.operations.removeDuplicates() }
-      // Of the revisions before nobody knows the time.
-      contents.moments.note(
+      if contents.level >= IdempotencyTable.uniqueKeysLevel {
+        contents.idempotency.removeDuplicates()
+      }
+      // Add a baseline timestamp. The times of earlier revisions are unknown.
+      contents.timestamps.record(
         contents.revision, in: contents.appliedTime.milliseconds / 1000,
         oldest: contents.oldestRevision)
     case .address(let bytes):
       advance(to: entry.index, time: entry.logTime)
-      guard let deed = try? AddressDeed(decoding: bytes) else { return nil }
-      contents.addresses.note(deed, in: entry.term, at: entry.logTime)
+      guard let action = try? VIPClaimEvent(decoding: bytes) else { return nil }
+      contents.addresses.note(action, in: entry.term, at: entry.logTime)
     }
     return nil
   }
 
-  /// Notes an entry that changes nothing, so that index and time move on: sessions expire by it,
-  /// compacted history is dropped.
-  /// - Precondition: `index` follows the last applied one.
+  /// Advances the applied index and time for an entry without a command, which expires sessions and
+  /// frees compacted history.
+  /// - Precondition: `index` follows the last applied index.
   public mutating func advance(to index: LogIndex, time: LogTime) {
-    let elapsed = note(index, time)
+    let elapsed = advanceApplied(index, time)
     collectGarbage(elapsed: elapsed, added: 0)
   }
 
-  /// - Returns: by how many milliseconds log time moved.
-  private mutating func note(_ index: LogIndex, _ time: LogTime) -> UInt64 {
+  /// - Returns: the elapsed log time in milliseconds.
+  private mutating func advanceApplied(_ index: LogIndex, _ time: LogTime) -> UInt64 {
     precondition(
       index == contents.appliedIndex.next,
       "Store: entry \(index) does not follow the applied \(contents.appliedIndex)")
@@ -117,52 +120,54 @@ public struct Store: Sendable {
     contents.appliedTime = max(before, time)
     let elapsed = contents.appliedTime.milliseconds - before.milliseconds
     if contents.level > .first {
-      contents.operations.pass(elapsed)
+      contents.idempotency.advanceClock(elapsed)
       let second = before.milliseconds / 1000
       if contents.appliedTime.milliseconds / 1000 > second {
-        contents.moments.note(contents.revision, in: second, oldest: contents.oldestRevision)
+        contents.timestamps.record(contents.revision, in: second, oldest: contents.oldestRevision)
       }
     }
     return elapsed
   }
 
-  /// The state as it is now; constant time.
+  /// An immutable view of the current state, created in constant time.
   public func view() -> StoreView { contents }
 
-  /// The cluster's level, as the log says it: what commands may do.
-  public var level: Level { contents.level }
+  /// The cluster's feature level, which determines the commands that are allowed.
+  public var level: FeatureLevel { contents.level }
   public var revision: Revision { contents.revision }
   public var oldestRevision: Revision { contents.oldestRevision }
   public var appliedIndex: LogIndex { contents.appliedIndex }
   public var appliedTime: LogTime { contents.appliedTime }
-  /// See `StoreView.stateHash`.
+  /// A hash of the whole state, equal on all replicas at the same applied index.
   public var stateHash: UInt64 { contents.stateHash }
-  /// Of all versions of keys that are kept, and of nothing else.
+  /// A hash of all retained key versions, excluding other state.
   public var keyHash: UInt64 { contents.recordHash }
   public var statistics: StoreStatistics { contents.statistics }
-  /// Versions that were dropped and still take memory, because somebody holds an older view that
-  /// may read them.
-  public var heldVersions: Int { severance.count }
-  /// See `StoreView.addresses`.
-  public var addresses: AddressLedger { contents.addresses }
+  /// The number of compacted versions still in memory because an older view may read them.
+  public var heldVersions: Int { reclaimer.count }
+  /// The history of virtual IP claims.
+  public var addresses: VIPClaimHistory { contents.addresses }
 
-  /// See `StoreView.read`.
-  public func read(_ query: RangeQuery) throws(StoreRefusal) -> RangeResult {
+  /// Reads one page of a range, at the current or an older revision.
+  public func read(_ query: RangeQuery) throws(StoreRejection) -> RangeResult {
     try contents.read(query)
   }
 
-  /// Some keys as they are now, in this order; those that do not exist are left out.
-  public func read(_ keys: [Bytes]) throws(StoreRefusal) -> RangeResult { try contents.read(keys) }
+  /// Reads the current values of `keys` in the given order, omitting those that do not exist.
+  public func read(_ keys: [Bytes]) throws(StoreRejection) -> RangeResult {
+    try contents.read(keys)
+  }
 
-  /// See `StoreView.isScan`.
+  /// Whether the query is expensive and should run on a view in the background.
   public func isScan(_ query: RangeQuery) -> Bool { contents.isScan(query) }
 
-  /// - Parameter user: to whom belongs what it leaves behind; nil: to nobody.
+  /// - Parameter user: the owner of any session, lease or idempotency key created, or nil if
+  ///   unauthenticated.
   mutating func execute(_ operation: Command.Operation, for user: String?) -> CommandResult {
     let next = contents.revision.next
     switch operation {
     case .put(let put):
-      if let refusal = contents.refusal(of: put) { return result(.refused(refusal)) }
+      if let rejection = contents.rejection(of: put) { return result(.refused(rejection)) }
       let previous = write(put, at: next)
       contents.revision = next
       return result(.put(previous: previous))
@@ -173,27 +178,27 @@ public struct Store: Sendable {
     case .session(let operation):
       return result(
         contents.sessions.apply(
-          operation, fresh: contents.freshNumber, time: contents.appliedTime, for: user))
+          operation, uniqueID: contents.uniqueID, time: contents.appliedTime, for: user))
     case .lease(let operation): return execute(operation, at: next, for: user)
     case .putFor(var put, let timeToLive):
       guard contents.admits(put.origin) else {
         return result(.refused(.futureRevision(current: contents.revision)))
       }
-      let isImplicit = level >= Level(4)
+      let isImplicit = level >= FeatureLevel(4)
       let granted = grant(
         isImplicit ? put.lease : nil, timeToLive: timeToLive, for: user, isImplicit: isImplicit)
       guard case .lease(let lease) = granted else { return result(granted) }
       put.lease = lease.id
       return execute(.put(put), for: user)
-    case .add(let addition): return execute(addition, at: next)
+    case .add(let increment): return execute(increment, at: next)
     case .release(let lock): return release(lock, at: next)
     case .service(let operation):
       return result(
         contents.services.apply(
           operation, at: contents.appliedIndex, time: contents.appliedTime))
     case .rights(let changes):
-      return result(contents.rights.apply(changes, fresh: contents.freshNumber))
-    case .settle(let name, let sentAgo): return settle(name, sentAgo: sentAgo, for: user)
+      return result(contents.auth.apply(changes, uniqueID: contents.uniqueID))
+    case .settle(let name, let sentAgo): return resolve(name, sentAgo: sentAgo, for: user)
     }
   }
 

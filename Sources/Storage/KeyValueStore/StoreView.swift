@@ -2,45 +2,45 @@ public import ClientProtocol
 internal import Determinism
 public import RaftTypes
 
-/// The state at one applied index: immutable, made in constant time, read on any thread while the
-/// store goes on.
+/// An immutable view of the state at one applied index. It is created in constant time and can be
+/// read on any thread while the store keeps changing.
 public struct StoreView: Sendable {
-  /// The newest version of every key that exists. Each leads to the older ones that are kept or
-  /// wait to be dropped.
+  /// The newest version of every existing key. Each links to its older versions.
   var live = RecordTree()
-  /// The tombstones, while they are kept, of keys that do not exist. Each leads to the versions
-  /// before it.
-  var graves = RecordTree()
-  /// The keys that do not exist either, but were deleted with many others.
-  var deletions = DeletionTable()
+  /// The uncompacted tombstones of deleted keys. Each links to the key's older versions.
+  var tombstones = RecordTree()
+  /// Keys removed by range deletions, which have no tombstones.
+  var deletions = RangeDeletionTable()
   var index = RevisionIndex()
-  /// The last version that was dropped; nil: none since the store was made or restored.
-  var lastDropped: Garbage.Item?
-  /// Tells the store whether a view of this time is left: see `Severance`.
-  var era = Era()
+  /// The most recently dropped version, or nil if none was dropped since the store was created or
+  /// restored.
+  var lastDropped: GarbageQueue.Item?
+  /// Holding this reference stops `VersionReclaimer` from freeing versions that this view can read.
+  var epoch = ReclamationEpoch()
   var sessions = SessionTable()
   var leases = LeaseTable()
-  var operations = OperationTable()
-  var moments = MomentTable()
-  var services = ServiceTable()
-  var rights = RightsTable()
-  /// Who claimed the virtual IP, held it, and gave it up.
-  public internal(set) var addresses = AddressLedger()
-  /// What the log has said of the cluster's level.
-  public internal(set) var level = Level.first
+  var idempotency = IdempotencyTable()
+  var timestamps = RevisionTimeTable()
+  var services = ServiceAddressTable()
+  var auth = AuthTable()
+  /// The history of claims, acquisitions and releases of the virtual IP.
+  public internal(set) var addresses = VIPClaimHistory()
+  /// The cluster's feature level as of the applied index.
+  public internal(set) var level = FeatureLevel.first
   /// The revision of the last write transaction.
   public internal(set) var revision = Revision(1)
-  /// History before this revision is forgotten; 0: never compacted.
+  /// History before this revision is compacted. Zero if the store was never compacted.
   package internal(set) var compacted = Revision(0)
   /// The last entry that was applied.
   public internal(set) var appliedIndex = LogIndex.zero
-  /// The log's time in that entry.
+  /// The log time of the last applied entry.
   public internal(set) var appliedTime = LogTime.zero
   /// Sum of the hashes of all records, wrapping.
   var recordHash: UInt64 = 0
-  /// Superseded versions and tombstones that were not dropped, beside what `deletions` hold.
+  /// The number of retained superseded versions and tombstones, excluding the keys counted by
+  /// `deletions`.
   var historyCount = 0
-  /// Bytes of the keys and values in `live`, and of what `historyCount` counts.
+  /// Key and value bytes of the live records; `historyBytes` is the same for historical records.
   var liveBytes = 0
   var historyBytes = 0
 
@@ -49,23 +49,21 @@ public struct StoreView: Sendable {
   /// The oldest revision that can be read.
   public var oldestRevision: Revision { max(compacted, Revision(1)) }
 
-  /// A number that was never given out, for what the present entry makes: each entry has another
-  /// index. Where a snapshot is restored the log's indexes come a second time, and revisions leap
-  /// (`Store.resume`), so their sum does not come back either. The first level knows indexes alone.
-  var freshNumber: UInt64 {
+  /// A never reused ID for an object created by the current entry. Log indexes repeat after a
+  /// restore, but revisions jump ahead (`Store.resume`), so their sum stays unique. Feature level 1
+  /// uses the index alone.
+  var uniqueID: UInt64 {
     level > .first ? appliedIndex.number + revision.number : appliedIndex.number
   }
 
-  /// Equal on all replicas at equal applied index, whether they came there by the log or by a
-  /// snapshot.
+  /// A hash that is equal on all replicas at the same applied index, whether they got there by log
+  /// or by snapshot.
   ///
-  /// It covers every record kept, live, superseded or tombstone, with all its fields (a sum of
-  /// their hashes, so it costs one hash a write and does not depend on the order of operations or
-  /// the shape of trees), every session with its remembered answer, every claim of
-  /// the virtual IP, and all counters. Which record
-  /// of a key is live follows from the records: the newest, unless it is a tombstone. So two
-  /// states that would answer any command or query differently have different hashes, but for a
-  /// chance of 2^-64 for each comparison.
+  /// It covers all fields of every retained record, all tables (including sessions with their
+  /// cached responses, and VIP claims) and all counters. Record hashes are summed, so a write costs
+  /// one hash, independent of operation order and tree shape. Liveness is implied: a key's newest
+  /// record is live unless it is a tombstone. Two states that would respond differently to any
+  /// request have different hashes, except with probability 2^-64.
   public var stateHash: UInt64 {
     var hash = StateHash(seed: 3)
     hash.combine(recordHash)
@@ -81,21 +79,21 @@ public struct StoreView: Sendable {
   public var statistics: StoreStatistics {
     StoreStatistics(
       keys: live.count, keyValueBytes: liveBytes,
-      historyRecords: historyCount + deletions.tally.records,
-      historyBytes: historyBytes + deletions.tally.bytes, sessions: sessions.sessions.count,
+      historyRecords: historyCount + deletions.stats.records,
+      historyBytes: historyBytes + deletions.stats.bytes, sessions: sessions.sessions.count,
       revision: revision, oldestRevision: oldestRevision)
   }
 }
 
-/// How much a store holds.
+/// Size and revision statistics of a store.
 public struct StoreStatistics: Hashable, Sendable {
   /// Keys that exist.
   public let keys: Int
-  /// Bytes of those keys and their values.
+  /// The total size of live keys and values.
   public let keyValueBytes: Int
   /// Superseded versions and tombstones that are kept.
   public let historyRecords: Int
-  /// Bytes of their keys and values.
+  /// The total key and value size of superseded versions and tombstones.
   public let historyBytes: Int
   public let sessions: Int
   public let revision: Revision

@@ -2,44 +2,47 @@ internal import Glibc
 internal import SystemPackage
 public import WriteAheadLog
 
-/// Why a data directory could not be taken.
-public enum LockFault: Error, Equatable, Sendable, CustomStringConvertible {
-  /// Another process runs on it. End it first.
+/// A failure to lock a data directory.
+public enum DirectoryLockError: Error, Equatable, Sendable, CustomStringConvertible {
+  /// Another process holds the lock and must be stopped first.
   case held(directory: String, by: LockHolder)
   /// The lock file could not be made or read. Check the directory and its permissions.
-  case file(FileFault)
+  case file(FileSystemError)
 
   public var description: String {
     switch self {
     case .held(let directory, let holder): "data directory \(directory) is in use by \(holder)"
-    case .file(let fault): "cannot lock the data directory: \(fault)"
+    case .file(let error): "cannot lock the data directory: \(error)"
     }
   }
 }
 
-/// Keeps a data directory to one process: flock(2) on its `lock` file, which also names the
-/// process.
+/// Gives one process exclusive use of a data directory, using flock(2) on the `lock` file, which
+/// also records the PID.
 ///
-/// The kernel releases the lock when the process ends, however it ends; the file that stays means
-/// nothing.
+/// The kernel releases the lock when the process exits for any reason, so a leftover file is
+/// harmless.
 public final class DirectoryLock: Sendable {
   private let descriptor: FileDescriptor
-  /// Whether the directory was copied to where it is since a node last ran on it.
+  /// Whether the directory is a copy made since a node last ran on it.
   public let isCopied: Bool
 
-  /// Takes the lock and writes this process's id into the file.
+  /// Acquires the lock and writes this process's PID to the file.
   ///
-  /// - Parameter birth: when the file of a descriptor was made, 0 if nobody knows; for the node,
-  ///   which has to know whether it runs on a copy. Others leave what the file says of that.
-  public init(directory: String, birth: ((Int32) -> UInt64)? = nil) throws(LockFault) {
+  /// - Parameter birth: returns a file descriptor's creation time, or 0 if unknown. The node passes
+  ///   it to detect a copied directory. If nil, the recorded creation time is preserved.
+  public init(directory: String, birth: ((Int32) -> UInt64)? = nil) throws(DirectoryLockError) {
     descriptor = try Self.openFile(directory, create: true)
-    do throws(LockFault) {
+    do throws(DirectoryLockError) {
       try Self.acquire(descriptor, directory)
-      // 0: nobody who knows has run on it yet.
-      let noted = Self.readNumbers(descriptor).dropFirst().first.flatMap { $0 == 0 ? nil : $0 }
-      let actual = birth?(descriptor.rawValue) ?? 0
-      isCopied = actual != 0 && actual != noted ?? actual
-      try Self.write([UInt64(getpid()), actual != 0 ? actual : noted ?? 0], descriptor)
+      // Zero means that no creation time has been recorded yet.
+      let recordedBirthTime = Self.readNumbers(descriptor).dropFirst().first.flatMap {
+        $0 == 0 ? nil : $0
+      }
+      let birthTime = birth?(descriptor.rawValue) ?? 0
+      isCopied = birthTime != 0 && birthTime != recordedBirthTime ?? birthTime
+      try Self.write(
+        [UInt64(getpid()), birthTime != 0 ? birthTime : recordedBirthTime ?? 0], descriptor)
     } catch {
       try? descriptor.close()
       throw error
@@ -48,10 +51,11 @@ public final class DirectoryLock: Sendable {
 
   deinit { try? descriptor.close() }
 
-  /// Who runs on `directory`, nil when nobody does. Needs no more than to read the lock file.
-  public static func holder(of directory: String) throws(LockFault) -> LockHolder? {
+  /// The process that has locked `directory`, or nil if it is unlocked. Requires only read access
+  /// to the lock file.
+  public static func holder(of directory: String) throws(DirectoryLockError) -> LockHolder? {
     let descriptor: FileDescriptor
-    do throws(LockFault) {
+    do throws(DirectoryLockError) {
       descriptor = try openFile(directory, create: false)
     } catch {
       guard case .file(.notFound) = error else { throw error }
@@ -59,17 +63,17 @@ public final class DirectoryLock: Sendable {
     }
     defer { try? descriptor.close() }
     if flock(descriptor.rawValue, LOCK_SH | LOCK_NB) == 0 { return nil }
-    let holder = LockHolder(of: descriptor, written: readPid(descriptor))
+    let holder = LockHolder(of: descriptor, recordedPID: readPid(descriptor))
     if case .owner = holder { return holder }
-    // It may have taken the lock just now, and not written yet, or have ended meanwhile.
-    usleep(Limits.lockPause)
+    // Retry once: the holder may not have written its PID yet, or may have just exited.
+    usleep(Limits.lockRetryMicroseconds)
     if flock(descriptor.rawValue, LOCK_SH | LOCK_NB) == 0 { return nil }
-    return LockHolder(of: descriptor, written: readPid(descriptor))
+    return LockHolder(of: descriptor, recordedPID: readPid(descriptor))
   }
 
   private static func openFile(
     _ directory: String, create: Bool
-  ) throws(LockFault) -> FileDescriptor {
+  ) throws(DirectoryLockError) -> FileDescriptor {
     do {
       let descriptor = try posix("open", "lock") {
         try FileDescriptor.open(
@@ -84,26 +88,26 @@ public final class DirectoryLock: Sendable {
     }
   }
 
-  // `holder` takes a shared lock for an instant, so only a lock that stays means that a process
-  // runs here.
+  // Retries, because `holder(of:)` briefly takes a shared lock, which must not be mistaken for a
+  // running node.
   private static func acquire(
     _ descriptor: FileDescriptor, _ directory: String
-  ) throws(LockFault) {
+  ) throws(DirectoryLockError) {
     for _ in 0..<Limits.lockAttempts {
       if flock(descriptor.rawValue, LOCK_EX | LOCK_NB) == 0 { return }
       let code = errno
       guard code == EWOULDBLOCK || code == EINTR else {
-        throw .file(FileFault(Errno(rawValue: code), "flock", "lock"))
+        throw .file(FileSystemError(Errno(rawValue: code), "flock", "lock"))
       }
-      usleep(Limits.lockPause)
+      usleep(Limits.lockRetryMicroseconds)
     }
     throw .held(
-      directory: directory, by: LockHolder(of: descriptor, written: readPid(descriptor)))
+      directory: directory, by: LockHolder(of: descriptor, recordedPID: readPid(descriptor)))
   }
 
   private static func write(
     _ numbers: [UInt64], _ descriptor: FileDescriptor
-  ) throws(LockFault) {
+  ) throws(DirectoryLockError) {
     do {
       try posix("write", "lock") {
         try descriptor.resize(to: 0)
@@ -118,10 +122,11 @@ public final class DirectoryLock: Sendable {
     readNumbers(descriptor).first.flatMap { Int32(exactly: $0) }
   }
 
-  // The process, and when the file was made: a line each. Earlier releases wrote the first alone.
+  // The file has two lines: the PID and the file's creation time. Earlier releases wrote only the
+  // PID.
   private static func readNumbers(_ descriptor: FileDescriptor) -> [UInt64] {
-    let room = 48
-    let bytes = [UInt8](unsafeUninitializedCapacity: room) { buffer, count in
+    let capacity = 48
+    let bytes = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
       let target = UnsafeMutableRawBufferPointer(buffer)
       count = (try? descriptor.read(fromAbsoluteOffset: 0, into: target)) ?? 0
     }

@@ -1,28 +1,27 @@
-/// Every bound of this module, with its reason.
+/// Size and retry limits for file I/O.
 enum Limits {
-  /// Zeros are written and synced in runs of this size. The log's own sync waits for one run. Nodes
-  /// with equal logs need a new segment at the same time, so on a shared disk it waits for one run
-  /// of each: 9 ms for 4 MiB. Much smaller runs make a segment too slowly where each sync takes
-  /// long.
-  static let zeroRun = 1 << 20
-  /// Bytes by which a file is cut at a time before it is removed. On a file system mounted with
-  /// `discard`, a sync of 4 KiB waits up to 36 ms while 400 MiB are removed at once, and up to 7 ms
-  /// in steps of 16 MiB, which take no longer in all.
+  /// Bytes of zeros written per sync when preallocating. A log sync may wait for one such chunk,
+  /// or, on a shared disk, for one per node, since nodes rotate segments together: 9 ms for 4 MiB.
+  /// Much smaller chunks make preallocation too slow on disks with slow syncs.
+  static let zeroFillChunkSize = 1 << 20
+  /// Bytes truncated per step before a file is removed. On a file system mounted with `discard`, a
+  /// 4 KiB sync waits up to 36 ms while 400 MiB are freed at once, but at most 7 ms with 16 MiB
+  /// steps, which take no longer overall.
   static let shrinkStep = 16 << 20
 
-  /// Checking a lock holds it for microseconds; 50 tries, 2 ms apart, cannot mistake that for a
-  /// node.
+  /// Probing a lock holds it for microseconds, so 50 attempts 2 ms apart cannot mistake a probe for
+  /// a running node.
   static let lockAttempts = 50
-  static let lockPause: UInt32 = 2000
+  static let lockRetryMicroseconds: UInt32 = 2000
 
-  /// Bytes read of a file of /proc. A lock takes a line of some 60 bytes: ten thousand fit.
+  /// The maximum bytes read from a /proc file. Enough for 10,000 lines of /proc/locks at about 60
+  /// bytes each.
   static let processFile = 1 << 20
 
-  /// Writes past the page cache are at multiples of this, in the file and in memory (open(2),
-  /// NOTES). It is the log's sector. On disks with larger ones the page cache is used.
+  /// The file and memory alignment for O_DIRECT writes (open(2), NOTES), equal to the log's sector
+  /// size. Disks with larger sectors fall back to buffered I/O.
   static let directAlignment = 4096
 
-  /// Memory from which an open file is written past the page cache: a larger group of records takes
-  /// several writes.
-  static let directRoom = 1 << 20
+  /// The size of each file's O_DIRECT buffer. A larger batch of records takes several writes.
+  static let directBufferSize = 1 << 20
 }

@@ -1,24 +1,23 @@
 internal import Glibc
 internal import SystemPackage
 
-/// What root makes in somebody's directory is that somebody's: a node that runs as a user of its
-/// own must be able to open what a command of root's has written for it.
+/// Makes files created by root belong to the owner of their directory, so that a node running as an
+/// unprivileged user can open files written by a root command.
 public enum Ownership {
-  /// Gives an open file that this process has just made to the owner of `directory`. Does nothing
-  /// for anybody but root, nor where the system does not let it, as for users that a container does
-  /// not have: who runs there cannot be helped by this.
+  /// Changes the owner of a newly created file to the owner of `directory`. Does nothing unless
+  /// running as root. Failures, such as a user that is not mapped in a container, are ignored.
   public static func follow(_ directory: String, descriptor: Int32) {
     guard let (user, group) = owner(of: directory) else { return }
     _ = fchown(descriptor, user, group)
   }
 
-  /// The same for a directory that this process has just made.
+  /// Changes the owner of the newly created directory at `path` to the owner of `directory`.
   static func follow(_ directory: String, path: String) {
     guard let (user, group) = owner(of: directory) else { return }
     _ = lchown(path, user, group)
   }
 
-  /// Nil when there is nothing to be done.
+  /// The directory's user and group, or nil if no ownership change is needed.
   private static func owner(of directory: String) -> (uid_t, gid_t)? {
     var status = stat()
     guard geteuid() == 0, stat(directory, &status) == 0,

@@ -4,15 +4,15 @@ internal import Synchronization
 internal import SystemPackage
 public import WriteAheadLog
 
-/// An open file of a `PosixFileSystem`; closed when its last reference goes.
+/// An open file of a `PosixFileSystem`, closed when its last reference is released.
 ///
-/// Reads and writes name their offsets (pread(2), pwrite(2)), so threads may share one, but not
-/// while one of them writes; the log gives each thread its own.
+/// I/O uses explicit offsets (pread(2), pwrite(2)), so threads may share a file as long as none
+/// writes. The log opens files separately for each thread.
 public final class PosixFile: StoredFile, Sendable {
   private let descriptor: FileDescriptor
   private let path: String
-  // From the first write past the page cache on.
-  private let sectors: Mutex<SectorWriter?> = Mutex(nil)
+  // Created on the first O_DIRECT write.
+  private let directWriter: Mutex<DirectIOWriter?> = Mutex(nil)
 
   init(_ descriptor: FileDescriptor, path: String) {
     self.descriptor = descriptor
@@ -20,42 +20,43 @@ public final class PosixFile: StoredFile, Sendable {
   }
 
   deinit {
-    // Everything that matters was synced before, and close(2) must not be repeated.
+    // Errors are ignored: important data is already synced, and close(2) must not be retried.
     try? descriptor.close()
   }
 
   /// Length of the file, fstat(2).
-  public func size() throws(FileFault) -> Int {
+  public func size() throws(FileSystemError) -> Int {
     var status = stat()
     guard fstat(descriptor.rawValue, &status) == 0 else {
-      throw FileFault(Errno(rawValue: errno), "fstat", path)
+      throw FileSystemError(Errno(rawValue: errno), "fstat", path)
     }
     return Int(status.st_size)
   }
 
-  /// pread(2) until `count` bytes are there or the file ends.
-  public func read(_ count: Int, at offset: Int) throws(FileFault) -> [UInt8] {
-    // With no capacity the initialiser writes to the empty array that all threads share.
+  /// Calls pread(2) until `count` bytes are read or the file ends.
+  public func read(_ count: Int, at offset: Int) throws(FileSystemError) -> [UInt8] {
+    // With zero capacity, the initializer would write to the empty array storage that all threads
+    // share.
     guard count > 0 else { return [] }
-    var fault: Errno?
+    var error: Errno?
     let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
-      (filled, fault) = fill(UnsafeMutableRawBufferPointer(buffer), at: offset)
+      (filled, error) = fill(UnsafeMutableRawBufferPointer(buffer), at: offset)
     }
-    if let fault { throw FileFault(fault, "pread", path) }
+    if let error { throw FileSystemError(error, "pread", path) }
     return bytes
   }
 
-  /// The same into memory that is used again, because new pages cost more than the read.
+  /// Reads into a reused buffer, because faulting in new pages costs more than the read.
   public func read(
     _ count: Int, at offset: Int, into buffer: inout [UInt8]
-  ) throws(FileFault) {
+  ) throws(FileSystemError) {
     guard buffer.count == count else {
       buffer = []
       buffer = try read(count, at: offset)
       return
     }
-    let (filled, fault) = buffer.withUnsafeMutableBytes { fill($0, at: offset) }
-    if let fault { throw FileFault(fault, "pread", path) }
+    let (filled, error) = buffer.withUnsafeMutableBytes { fill($0, at: offset) }
+    if let error { throw FileSystemError(error, "pread", path) }
     buffer.removeLast(count - filled)
   }
 
@@ -64,10 +65,10 @@ public final class PosixFile: StoredFile, Sendable {
     do {
       while filled < buffer.count {
         let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[filled...])
-        let got = try descriptor.read(
+        let bytesRead = try descriptor.read(
           fromAbsoluteOffset: Int64(offset + filled), into: rest, retryOnInterrupt: true)
-        if got == 0 { break }
-        filled += got
+        if bytesRead == 0 { break }
+        filled += bytesRead
       }
       return (filled, nil)
     } catch {
@@ -76,8 +77,8 @@ public final class PosixFile: StoredFile, Sendable {
   }
 
   /// pwrite(2) until everything is written.
-  public func write(_ bytes: Bytes, at offset: Int) throws(FileFault) {
-    forgetSectors()
+  public func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
+    invalidateCachedSector()
     try posix("pwrite", path) {
       try bytes.withUnsafeBytes { buffer in
         var done = 0
@@ -90,66 +91,66 @@ public final class PosixFile: StoredFile, Sendable {
     }
   }
 
-  /// pwrite(2) past the page cache; through it where the file system refuses that.
-  public func writeThrough(_ bytes: Bytes, at offset: Int) throws(FileFault) {
-    let outcome = sectors.withLock { writer in
-      var open = writer.take() ?? SectorWriter(descriptor)
+  /// Writes with O_DIRECT, falling back to buffered I/O if the file system does not support it.
+  public func writeThrough(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
+    let outcome = directWriter.withLock { writer in
+      var open = writer.take() ?? DirectIOWriter(descriptor)
       let outcome = open.write(bytes, at: offset)
       writer = consume open
       return outcome
     }
     switch outcome {
     case .written: break
-    case .refused: try write(bytes, at: offset)
-    case .failed(let code): throw FileFault(code, "pwrite", path)
+    case .unsupported: try write(bytes, at: offset)
+    case .failed(let code): throw FileSystemError(code, "pwrite", path)
     }
   }
 
-  // Called before any change that is not written past the page cache.
-  private func forgetSectors() { sectors.withLock { $0?.forget() } }
+  // Must be called before any modification that does not use the O_DIRECT writer.
+  private func invalidateCachedSector() { directWriter.withLock { $0?.invalidateTail() } }
 
   /// Allocates the blocks (so that the disk cannot fill up later), then really writes zeros: into
   /// blocks that are only allocated, every first write changes metadata, and fdatasync(2) waits for
   /// the journal.
-  public func allocate(_ size: Int, rest: (Int) -> Void) throws(FileFault) {
+  public func allocate(_ size: Int, rest: (Int) -> Void) throws(FileSystemError) {
     guard size > 0 else { return try truncate(to: 0) }
-    forgetSectors()
+    invalidateCachedSector()
     var code = EINTR
     while code == EINTR { code = posix_fallocate(descriptor.rawValue, 0, off_t(size)) }
-    guard code == 0 else { throw FileFault(Errno(rawValue: code), "posix_fallocate", path) }
+    guard code == 0 else { throw FileSystemError(Errno(rawValue: code), "posix_fallocate", path) }
     try writeZeros(size, rest)
     try truncate(to: size)
   }
 
-  // Past the page cache, which would cost the time and the memory twice.
-  private func writeZeros(_ size: Int, _ rest: (Int) -> Void) throws(FileFault) {
-    let zeros = [UInt8](repeating: 0, count: min(size, Limits.zeroRun))
-    for start in stride(from: 0, to: size, by: Limits.zeroRun) {
-      let run = zeros[..<min(Limits.zeroRun, size - start)]
-      try writeThrough(run, at: start)
+  // Bypasses the page cache to avoid an extra copy and its memory.
+  private func writeZeros(_ size: Int, _ throttle: (Int) -> Void) throws(FileSystemError) {
+    let zeros = [UInt8](repeating: 0, count: min(size, Limits.zeroFillChunkSize))
+    for start in stride(from: 0, to: size, by: Limits.zeroFillChunkSize) {
+      let chunk = zeros[..<min(Limits.zeroFillChunkSize, size - start)]
+      try writeThrough(chunk, at: start)
       try sync()
-      rest(run.count)
+      throttle(chunk.count)
     }
   }
 
-  /// Gives the file to the owner of `directory`: see `Ownership`.
-  func follow(_ directory: String) {
+  /// When running as root, changes the file's owner to the owner of `directory`.
+  func inheritOwner(_ directory: String) {
     Ownership.follow(directory, descriptor: descriptor.rawValue)
   }
 
   /// ftruncate(2).
-  public func truncate(to size: Int) throws(FileFault) {
-    forgetSectors()
+  public func truncate(to size: Int) throws(FileSystemError) {
+    invalidateCachedSector()
     try posix("ftruncate", path) { try descriptor.resize(to: Int64(size)) }
   }
 
-  /// Whether the file has one name, and no other descriptor of it is open, in any process; false
-  /// also where that cannot be told. Whoever asks must know that nobody can open it meanwhile.
-  func isAlone() -> Bool {
+  /// Whether the file has a single hard link and no other open descriptor in any process. False if
+  /// unknown. The caller must ensure that the file cannot be opened concurrently.
+  func isExclusivelyOwned() -> Bool {
     var status = stat()
     guard fstat(descriptor.rawValue, &status) == 0, status.st_nlink == 1 else { return false }
-    // fcntl.h shows these to GNU's C alone. The lease signals this process when somebody opens the
-    // file. SIGIO would end it; SIGURG is ignored.
+    // fcntl.h defines F_SETSIG and F_SETLEASE only with _GNU_SOURCE. A lease break signals this
+    // process; the default SIGIO would kill it, while SIGURG is ignored.
     let (setSignal, setLease): (CInt, CInt) = (10, 1024)
     guard fcntl(descriptor.rawValue, setSignal, SIGURG) == 0,
       fcntl(descriptor.rawValue, setLease, F_WRLCK) == 0
@@ -158,12 +159,11 @@ public final class PosixFile: StoredFile, Sendable {
     return true
   }
 
-  /// fdatasync(2), once.
-  public func sync() throws(FileFault) {
-    // Not repeated on any failure: the second call would succeed and mean nothing (fsync(2),
-    // NOTES).
+  /// Calls fdatasync(2) without retrying.
+  public func sync() throws(FileSystemError) {
+    // A retry would succeed even though the data was lost (fsync(2), NOTES).
     guard fdatasync(descriptor.rawValue) == 0 else {
-      throw FileFault(Errno(rawValue: errno), "fdatasync", path)
+      throw FileSystemError(Errno(rawValue: errno), "fdatasync", path)
     }
   }
 }

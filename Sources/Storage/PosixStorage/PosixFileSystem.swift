@@ -4,12 +4,11 @@ public import WriteAheadLog
 
 /// A data directory on a real disk.
 ///
-/// Files are made with mode 0600 and directories with 0700: a node's data is its own, whatever the
-/// umask would allow. What root makes belongs to the owner of the directory that it stands in.
-/// Interrupted calls are repeated, short reads and writes go on; `ENOSPC` and `EDQUOT` become
-/// `.noSpace`.
+/// Files are created with mode 0600 and directories with 0700, however permissive the umask. Files
+/// created by root belong to the owner of their directory. Interrupted calls and short reads and
+/// writes are retried. `ENOSPC` and `EDQUOT` become `.noSpace`.
 public struct PosixFileSystem: FileSystem, Sendable {
-  /// Whether files may be changed; tools that only look open a directory read-only.
+  /// The mode in which files are opened. Inspection tools use `readOnly`.
   public enum Access: Sendable {
     case readWrite, readOnly
   }
@@ -24,37 +23,37 @@ public struct PosixFileSystem: FileSystem, Sendable {
     self.access = access
   }
 
-  /// Makes the data directory and the directories above it, unless they are there, and syncs the
-  /// names. The directory's own name is synced even when it exists, because its maker may have died
-  /// before the sync. A parent that this user may not read is left out.
-  public func makeRoot() throws(FileFault) {
-    var made = FilePath(root).isAbsolute ? FilePath("/") : FilePath(".")
+  /// Durably creates the data directory and any missing parents. Its parent is synced even if the
+  /// directory exists, because its creator may have crashed before syncing; an unreadable parent is
+  /// then skipped.
+  public func makeRoot() throws(FileSystemError) {
+    var current = FilePath(root).isAbsolute ? FilePath("/") : FilePath(".")
     for component in FilePath(root).components {
-      let parent = made
-      made.append(component)
-      if try makeDirectory(made) {
+      let parent = current
+      current.append(component)
+      if try makeDirectory(current) {
         try syncDirectory(at: parent)
-      } else if made == FilePath(root) {
+      } else if current == FilePath(root) {
         try? syncDirectory(at: parent)
       }
     }
   }
 
   /// open(2) with O_CREAT and O_EXCL.
-  public func create(_ path: String) throws(FileFault) -> PosixFile {
+  public func create(_ path: String) throws(FileSystemError) -> PosixFile {
     let file = try openFile(path, .readWrite, [.create, .exclusiveCreate, .closeOnExec])
-    file.follow(absolute(path).removingLastComponent().string)
+    file.inheritOwner(absolute(path).removingLastComponent().string)
     return file
   }
 
-  /// open(2), by the directory's `Access`.
-  public func open(_ path: String) throws(FileFault) -> PosixFile {
+  /// Opens an existing file with this file system's access mode.
+  public func open(_ path: String) throws(FileSystemError) -> PosixFile {
     try openFile(path, access == .readWrite ? .readWrite : .readOnly, .closeOnExec)
   }
 
   private func openFile(
     _ path: String, _ mode: FileDescriptor.AccessMode, _ options: FileDescriptor.OpenOptions
-  ) throws(FileFault) -> PosixFile {
+  ) throws(FileSystemError) -> PosixFile {
     let full = absolute(path)
     let descriptor = try posix("open", path) {
       try FileDescriptor.open(full, mode, options: options, permissions: .ownerReadWrite)
@@ -62,24 +61,24 @@ public struct PosixFileSystem: FileSystem, Sendable {
     return PosixFile(descriptor, path: path)
   }
 
-  /// Whether writes to a file that is there may pass the page cache (O_DIRECT of open(2)). Where
-  /// its system refuses that, `PosixFile.writeThrough` goes through the cache and says nothing.
+  /// Whether the existing file at `path` supports O_DIRECT (open(2)). If not,
+  /// `PosixFile.writeThrough` silently uses buffered I/O.
   public func passesPageCache(_ path: String) -> Bool {
     guard
       let descriptor = try? FileDescriptor.open(
-        absolute(path), .readOnly, options: [.closeOnExec, SectorWriter.passingTheCache])
+        absolute(path), .readOnly, options: [.closeOnExec, DirectIOWriter.directIOOption])
     else { return false }
     try? descriptor.close()
     return true
   }
 
-  /// ftruncate(2) and fdatasync(2), step by step: a file system that is mounted with `discard`
-  /// (ext4(5), xfs(5)) names all blocks that a removal frees to the disk at once, and of hundreds
-  /// of MiB disks stand still for tens of milliseconds.
+  /// Shrinks the file in steps with ftruncate(2) and fdatasync(2). A file system mounted with
+  /// `discard` (ext4(5), xfs(5)) trims all freed blocks at once, and hundreds of MiB stall a disk
+  /// for tens of milliseconds.
   ///
-  /// Only when nobody else has the file open (F_SETLEASE of fcntl(2) tells) and it has no other
-  /// name: a backup may consist of hard links.
-  public func giveBackBlocks(of path: String) throws(FileFault) {
+  /// Skipped if the file is open elsewhere (detected with F_SETLEASE, fcntl(2)) or has another hard
+  /// link, which may be a backup.
+  public func giveBackBlocks(of path: String) throws(FileSystemError) {
     let file: PosixFile
     do {
       file = try openFile(path, .readWrite, .closeOnExec)
@@ -87,32 +86,32 @@ public struct PosixFileSystem: FileSystem, Sendable {
       guard case .notFound = error else { throw error }
       return
     }
-    guard file.isAlone() else { return }
+    guard file.isExclusivelyOwned() else { return }
     var size = try file.size()
     while size > Limits.shrinkStep {
-      // Whole steps: a block that is cut in two would have to be written.
+      // Keep the size aligned: truncating within a block would force a write.
       size = (size - 1) / Limits.shrinkStep * Limits.shrinkStep
       try file.truncate(to: size)
       try file.sync()
     }
   }
 
-  /// mkdir(2); that it is there is no fault.
-  public func createDirectory(_ path: String) throws(FileFault) {
+  /// Calls mkdir(2). An existing directory is not an error.
+  public func createDirectory(_ path: String) throws(FileSystemError) {
     _ = try makeDirectory(absolute(path))
   }
 
   /// readdir(3), in no order.
-  public func list(_ path: String) throws(FileFault) -> [String] {
+  public func list(_ path: String) throws(FileSystemError) -> [String] {
     guard let stream = opendir(absolute(path).string) else {
-      throw FileFault(Errno(rawValue: errno), "opendir", path)
+      throw FileSystemError(Errno(rawValue: errno), "opendir", path)
     }
     defer { closedir(stream) }
     var names: [String] = []
     while true {
       errno = 0
       guard let entry = readdir(stream) else {
-        guard errno == 0 else { throw FileFault(Errno(rawValue: errno), "readdir", path) }
+        guard errno == 0 else { throw FileSystemError(Errno(rawValue: errno), "readdir", path) }
         return names
       }
       let name = withUnsafePointer(to: &entry.pointee.d_name) { field in
@@ -125,29 +124,29 @@ public struct PosixFileSystem: FileSystem, Sendable {
   }
 
   /// rename(2).
-  public func rename(_ path: String, to target: String) throws(FileFault) {
+  public func rename(_ path: String, to target: String) throws(FileSystemError) {
     guard Glibc.rename(absolute(path).string, absolute(target).string) == 0 else {
-      throw FileFault(Errno(rawValue: errno), "rename", path)
+      throw FileSystemError(Errno(rawValue: errno), "rename", path)
     }
   }
 
   /// unlink(2).
-  public func remove(_ path: String) throws(FileFault) {
+  public func remove(_ path: String) throws(FileSystemError) {
     guard unlink(absolute(path).string) == 0 else {
-      throw FileFault(Errno(rawValue: errno), "unlink", path)
+      throw FileSystemError(Errno(rawValue: errno), "unlink", path)
     }
   }
 
   /// fsync(2) on the directory.
-  public func syncDirectory(_ path: String) throws(FileFault) {
+  public func syncDirectory(_ path: String) throws(FileSystemError) {
     try syncDirectory(at: absolute(path))
   }
 
   /// statvfs(3): what is free for an unprivileged process.
-  public func freeSpace() throws(FileFault) -> Int {
+  public func freeSpace() throws(FileSystemError) -> Int {
     var status = statvfs()
     guard statvfs(root, &status) == 0 else {
-      throw FileFault(Errno(rawValue: errno), "statvfs", "")
+      throw FileSystemError(Errno(rawValue: errno), "statvfs", "")
     }
     return Int(clamping: status.f_bavail) * Int(clamping: status.f_frsize)
   }
@@ -156,19 +155,19 @@ public struct PosixFileSystem: FileSystem, Sendable {
     path.isEmpty ? FilePath(root) : FilePath(root).appending(path)
   }
 
-  /// Whether it was made now.
-  private func makeDirectory(_ path: FilePath) throws(FileFault) -> Bool {
+  /// Returns true if the directory was created, false if it already existed.
+  private func makeDirectory(_ path: FilePath) throws(FileSystemError) -> Bool {
     guard mkdir(path.string, 0o700) != 0 else {
       Ownership.follow(path.removingLastComponent().string, path: path.string)
       return true
     }
     guard errno == EEXIST else {
-      throw FileFault(Errno(rawValue: errno), "mkdir", path.string)
+      throw FileSystemError(Errno(rawValue: errno), "mkdir", path.string)
     }
     return false
   }
 
-  private func syncDirectory(at path: FilePath) throws(FileFault) {
+  private func syncDirectory(at path: FilePath) throws(FileSystemError) {
     try posix("fsync of the directory", path.string) {
       let descriptor = try FileDescriptor.open(
         path, .readOnly, options: [.directory, .closeOnExec])

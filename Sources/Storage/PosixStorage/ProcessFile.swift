@@ -1,10 +1,13 @@
 internal import SystemPackage
 
-/// A file of /proc (proc(5)), which has no size and is made as it is read.
+/// Reads files in /proc (proc(5)), which report no size and are generated on demand.
 public enum ProcessFile {
-  /// Its lines; none when it cannot be read.
-  /// - Parameter goesOn: asked of a whole line now and then; reading ends when it says no.
-  public static func lines(_ path: String, while goesOn: (Substring) -> Bool = { _ in true })
+  /// Returns the file's lines, or an empty array if it cannot be read.
+  /// - Parameter shouldContinue: called with a complete line from each chunk read. Return false to
+  ///   stop early.
+  public static func lines(
+    _ path: String, while shouldContinue: (Substring) -> Bool = { _ in true }
+  )
     -> [Substring]
   {
     guard let file = try? FileDescriptor.open(path, .readOnly, options: .closeOnExec) else {
@@ -13,13 +16,16 @@ public enum ProcessFile {
     defer { try? file.close() }
     var bytes: [UInt8] = []
     while bytes.count < Limits.processFile {
-      let piece = [UInt8](unsafeUninitializedCapacity: 32 << 10) { buffer, count in
+      let chunk = [UInt8](unsafeUninitializedCapacity: 32 << 10) { buffer, count in
         count = (try? file.read(into: UnsafeMutableRawBufferPointer(buffer))) ?? 0
       }
-      if piece.isEmpty { break }
-      bytes += piece
-      let whole = piece.split(separator: UInt8(ascii: "\n")).dropFirst().dropLast()
-      if let line = whole.last, !goesOn(String(decoding: line, as: UTF8.self)[...]) { break }
+      if chunk.isEmpty { break }
+      bytes += chunk
+      let completeLines = chunk.split(separator: UInt8(ascii: "\n")).dropFirst().dropLast()
+      if let line = completeLines.last, !shouldContinue(String(decoding: line, as: UTF8.self)[...])
+      {
+        break
+      }
     }
     return String(decoding: bytes, as: UTF8.self).split(separator: "\n")
   }

@@ -7,8 +7,8 @@ struct ChecksummedFile {
   let limit: Int
 
   /// Nil if the file is missing or corrupt.
-  func read(_ files: some FileSystem) throws(LogFault) -> Bytes? {
-    do throws(FileFault) {
+  func read(_ files: some FileSystem) throws(LogError) -> Bytes? {
+    do throws(FileSystemError) {
       let file = try files.open(name)
       // The process may have died before the rename was durable.
       try files.syncDirectory("")
@@ -16,23 +16,23 @@ struct ChecksummedFile {
       return bytes.count >= 4 && bytes == framed(bytes.dropFirst(4)) ? bytes.dropFirst(4) : nil
     } catch {
       if case .notFound = error { return nil }
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
   /// Durable when it returns.
-  func write(_ bytes: Bytes, to files: some FileSystem) throws(LogFault) {
+  func write(_ bytes: Bytes, to files: some FileSystem) throws(LogError) {
     try files.replace(name, with: framed(bytes))
   }
 
   /// Durable when it returns.
-  func remove(from files: some FileSystem) throws(LogFault) {
-    do throws(FileFault) {
+  func remove(from files: some FileSystem) throws(LogError) {
+    do throws(FileSystemError) {
       guard try files.exists(name) else { return }
-      try files.discard(name)
+      try files.removeIfExists(name)
       try files.syncDirectory("")
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 

@@ -1,18 +1,18 @@
 internal import BinaryCodec
 public import RaftTypes
 
-/// Whose directory this is, and which promises it remembers.
+/// Identifies the cluster, node and disk incarnation that a data directory belongs to.
 public struct DiskIdentity: Hashable, Sendable {
   public let cluster: ClusterID
   public let node: NodeID
-  /// Under this number the cluster knows the disk. It changes when a ballot is lost, because the
-  /// disk then does not know how it has voted.
+  /// Identifies this disk to the cluster. Changes when the hard state is lost, because the node's
+  /// earlier votes are then unknown.
   public let incarnation: DiskIncarnation
-  /// The first incarnation, drawn when the disk was formatted and kept for ever. It marks the
-  /// log: entries stay this disk's own when its promises are lost.
+  /// The first incarnation, chosen when the disk was formatted. It never changes and tags the log,
+  /// so that entries stay valid when the hard state is lost.
   public let origin: DiskIncarnation
 
-  /// - Parameter origin: nil for a disk that was never renewed.
+  /// - Parameter origin: the first incarnation, or nil if it equals `incarnation`.
   public init(
     cluster: ClusterID, node: NodeID, incarnation: DiskIncarnation, origin: DiskIncarnation? = nil
   ) {
@@ -22,7 +22,7 @@ public struct DiskIdentity: Hashable, Sendable {
     self.origin = origin ?? incarnation
   }
 
-  /// The same disk under a new incarnation, which has promised nothing.
+  /// Returns the identity of the same disk with a new incarnation.
   func renewed(_ incarnation: DiskIncarnation) -> DiskIdentity {
     DiskIdentity(cluster: cluster, node: node, incarnation: incarnation, origin: origin)
   }
@@ -40,7 +40,7 @@ public struct DiskIdentity: Hashable, Sendable {
     writer.write(origin.number)
   }
 
-  static func read(from reader: inout ByteReader) throws(DecodingFault) -> DiskIdentity {
+  static func read(from reader: inout ByteReader) throws(BinaryDecodingError) -> DiskIdentity {
     DiskIdentity(
       cluster: ClusterID(try reader.readUInt64(), epoch: try reader.readUInt64()),
       node: NodeID(try reader.readUInt64()),

@@ -1,27 +1,26 @@
 public import RaftTypes
 
-/// Replaces a node's data by that of another epoch. The new data is prepared in `epoch-<E>.new`,
-/// beside the old, which then moves to `before-epoch-<E>`. Nothing is deleted.
+/// Replaces a node's data with that of another recovery epoch. The new data is staged in
+/// `epoch-<E>.new`, and the old data is then moved to `before-epoch-<E>`. Nothing is deleted.
 ///
-/// Crash points: until `complete` is called the old data is untouched, and preparing may be
-/// repeated. The first rename of `complete` moves the old identity away, its last one moves the new
-/// identity in. Between them no node starts here, and `complete` continues where it was
-/// interrupted.
+/// Crash safety: until `complete` is called, the old data is untouched and preparation can be
+/// repeated. The first rename in `complete` archives the old identity file and the last installs
+/// the new one. In between, the node cannot start, and `complete` resumes where it was interrupted.
 public struct EpochChange<Files: FileSystem> {
-  /// How far the change has come.
+  /// The progress of an epoch change.
   public enum Stage: Hashable, Sendable {
-    /// Nothing was decided: no new data, or not all of it.
+    /// The new data is missing or incomplete.
     case none
-    /// The new data is whole, the old still in force.
+    /// The new data is fully staged, and the old data is still active.
     case prepared
-    /// The old data has begun to move away: `complete` must finish it.
+    /// The swap has started and must be finished by calling `complete`.
     case interrupted
   }
 
-  // In the order in which they move away; the new ones move in in reverse.
+  // Old data is archived in this order; new data is installed in reverse order.
   private static var names: [String] {
     [
-      OnDiskFormat.identityFile, OnDiskFormat.ballotFile, OnDiskFormat.snapshotDirectory,
+      OnDiskFormat.identityFile, OnDiskFormat.hardStateFile, OnDiskFormat.snapshotDirectory,
       OnDiskFormat.logDirectory,
     ]
   }
@@ -34,12 +33,12 @@ public struct EpochChange<Files: FileSystem> {
     self.epoch = epoch
   }
 
-  /// The change that was prepared on `files` and not finished, of the latest epoch; nil when there
-  /// is none.
-  public static func found(on files: Files) throws(LogFault) -> EpochChange? {
-    let epochs = try io { () throws(FileFault) in try files.list("") }.compactMap { name in
+  /// The prepared but unfinished change with the highest epoch, or nil if there is none.
+  public static func found(on files: Files) throws(LogError) -> EpochChange? {
+    let epochs = try mappingErrors { () throws(FileSystemError) in try files.list("") }.compactMap {
+      name in
       name.hasPrefix("epoch-") && name.hasSuffix(".new")
-        ? OnDiskFormat.plainNumber(name.dropFirst(6).dropLast(4)) : nil
+        ? OnDiskFormat.canonicalNumber(name.dropFirst(6).dropLast(4)) : nil
     }
     for epoch in epochs.sorted(by: >) {
       let change = EpochChange(files, epoch: epoch)
@@ -48,84 +47,88 @@ public struct EpochChange<Files: FileSystem> {
     return nil
   }
 
-  /// Where the new data is prepared.
+  /// The staging directory for the new data.
   public var prepared: String { "epoch-\(epoch).new" }
-  /// Where the old data goes.
+  /// The directory that the old data is moved to.
   public var aside: String { "before-epoch-\(epoch)" }
 
-  /// How far the change has come.
-  public func stage() throws(LogFault) -> Stage {
-    try Self.io { () throws(FileFault) in
+  /// Determines the progress of the change from the files on disk.
+  public func stage() throws(LogError) -> Stage {
+    try Self.mappingErrors { () throws(FileSystemError) in
       guard try names(in: prepared).contains(OnDiskFormat.identityFile) else { return .none }
       return try names(in: "").contains(OnDiskFormat.identityFile) ? .prepared : .interrupted
     }
   }
 
-  /// An empty directory to format; what an earlier attempt left there is discarded. Throws
-  /// `.alreadyFormatted` when `before-epoch-<E>` has data of an earlier change, which is never
+  /// Returns a staging directory ready to be formatted, invalidating any earlier attempt. Throws
+  /// `.alreadyFormatted` if `before-epoch-<E>` holds data from an earlier change, which is never
   /// overwritten.
-  public func prepare() throws(LogFault) -> Subdirectory<Files> {
-    let kept = try Self.io { () throws(FileFault) in try names(in: aside) }
-    guard kept.isEmpty else { throw .alreadyFormatted(found: [aside]) }
-    return try Self.io { () throws(FileFault) in
-      let place = try Subdirectory(files, prepared)
-      if try place.list("").contains(OnDiskFormat.identityFile) {
-        // A finished format becomes an interrupted one, which the next format clears away.
-        try place.rename(OnDiskFormat.identityFile, to: OnDiskFormat.identityPartial)
-        try place.syncDirectory("")
+  public func prepare() throws(LogError) -> Subdirectory<Files> {
+    let archived = try Self.mappingErrors { () throws(FileSystemError) in try names(in: aside) }
+    guard archived.isEmpty else { throw .alreadyFormatted(found: [aside]) }
+    return try Self.mappingErrors { () throws(FileSystemError) in
+      let staging = try Subdirectory(files, prepared)
+      if try staging.list("").contains(OnDiskFormat.identityFile) {
+        // Make the directory look partially formatted, so that the next format clears it.
+        try staging.rename(OnDiskFormat.identityFile, to: OnDiskFormat.identityPartial)
+        try staging.syncDirectory("")
       }
-      return place
+      return staging
     }
   }
 
-  /// Whose new data it is.
-  /// - Precondition: the new data is whole.
-  public func identity() throws(LogFault) -> DiskIdentity {
+  /// The identity of the staged data.
+  /// - Precondition: the new data is fully staged.
+  public func identity() throws(LogError) -> DiskIdentity {
     var notes: [RecoveryNote] = []
-    let place = try Self.io { () throws(FileFault) in try Subdirectory(files, prepared) }
-    guard let identity = try IdentityFile.read(place, repairing: false, &notes) else {
+    let staging = try Self.mappingErrors { () throws(FileSystemError) in
+      try Subdirectory(files, prepared)
+    }
+    guard let identity = try IdentityFile.read(staging, repairing: false, &notes) else {
       preconditionFailure("EpochChange: \(prepared) is not whole")
     }
     return identity
   }
 
-  /// The prepared snapshot: it says which cluster this will be, and who belongs to it.
-  /// - Precondition: the new data is whole.
-  public func snapshot() throws(LogFault) -> SnapshotDescriptor {
-    // The snapshots move in before the identity does.
+  /// The descriptor of the staged snapshot, which defines the new cluster and its membership.
+  /// - Precondition: the new data is fully staged.
+  public func snapshot() throws(LogError) -> SnapshotDescriptor {
+    // Snapshots are installed before the identity file, so they may have left the staging
+    // directory.
     let directory = OnDiskFormat.snapshotDirectory
-    let (place, found) = try Self.io { () throws(FileFault) -> (String, [String]) in
-      let isIn = try !names(in: prepared).contains(directory)
-      let place = isIn ? "" : "\(prepared)/"
-      return (place, try names(in: place + directory))
+    let (pathPrefix, found) = try Self.mappingErrors {
+      () throws(FileSystemError) -> (String, [String]) in
+      let isInstalled = try !names(in: prepared).contains(directory)
+      let pathPrefix = isInstalled ? "" : "\(prepared)/"
+      return (pathPrefix, try names(in: pathPrefix + directory))
     }
     guard let position = found.compactMap(SnapshotFormat.position).first else {
       throw .damaged(
-        Damage(
+        CorruptionReport(
           path: prepared, offset: 0, finding: "the new data has no snapshot",
           remedy:
             "move the identity file and the other files in \(aside) back into the data "
             + "directory, then run the recovery again"
         ))
     }
-    return try SnapshotReader(files, path: place + SnapshotFormat.path(position)).descriptor
+    return try SnapshotReader(files, path: pathPrefix + SnapshotFormat.path(position)).descriptor
   }
 
-  /// Moves the old data away and the new data in, durably. May be repeated until it returns.
-  /// - Precondition: the new data is whole.
-  public func complete() throws(LogFault) {
+  /// Durably archives the old data and installs the new data. Safe to retry after an interruption.
+  /// - Precondition: the new data is fully staged.
+  public func complete() throws(LogError) {
     let stage = try stage()
     precondition(stage != .none, "EpochChange: \(prepared) is not whole")
-    try Self.io { () throws(FileFault) in
-      try moveAway()
-      try moveIn()
+    try Self.mappingErrors { () throws(FileSystemError) in
+      try archiveOldData()
+      try installNewData()
     }
   }
 
-  // New data that has moved in already is not in `prepared` any more, so whatever has a twin there
-  // is old.
-  private func moveAway() throws(FileFault) {
-    try files.discard(OnDiskFormat.identityPartial)
+  // Installed files are no longer in the staging directory, so a top-level name that also exists
+  // there is old data.
+  private func archiveOldData() throws(FileSystemError) {
+    try files.removeIfExists(OnDiskFormat.identityPartial)
     try files.createDirectory(aside)
     try files.syncDirectory("")
     for name in Self.names {
@@ -133,13 +136,13 @@ public struct EpochChange<Files: FileSystem> {
         continue
       }
       try files.rename(name, to: aside + "/" + name)
-      // The identity alone first: without it no node starts on what is left.
+      // Persist the removal of the identity file first, so that no node can start on partial data.
       if name == OnDiskFormat.identityFile { try sync(aside) }
     }
     try sync(aside)
   }
 
-  private func moveIn() throws(FileFault) {
+  private func installNewData() throws(FileSystemError) {
     for name in Self.names.reversed() {
       guard try names(in: prepared).contains(name) else { continue }
       if name == OnDiskFormat.identityFile { try sync(prepared) }
@@ -148,13 +151,13 @@ public struct EpochChange<Files: FileSystem> {
     try sync(prepared)
   }
 
-  // Both ends of the renames.
-  private func sync(_ directory: String) throws(FileFault) {
+  // Syncs the source and destination directories of the renames.
+  private func sync(_ directory: String) throws(FileSystemError) {
     try files.syncDirectory(directory)
     try files.syncDirectory("")
   }
 
-  private func names(in directory: String) throws(FileFault) -> [String] {
+  private func names(in directory: String) throws(FileSystemError) -> [String] {
     do {
       return try files.list(directory)
     } catch {
@@ -163,9 +166,9 @@ public struct EpochChange<Files: FileSystem> {
     }
   }
 
-  private static func io<Result>(
-    _ body: () throws(FileFault) -> Result
-  ) throws(LogFault) -> Result {
-    do { return try body() } catch { throw LogFault(error) }
+  private static func mappingErrors<Result>(
+    _ body: () throws(FileSystemError) -> Result
+  ) throws(LogError) -> Result {
+    do { return try body() } catch { throw LogError(error) }
   }
 }

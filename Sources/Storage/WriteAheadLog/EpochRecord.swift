@@ -1,8 +1,8 @@
 internal import BinaryCodec
 package import RaftTypes
 
-/// A later epoch that has responded at the address of a voter.
-package struct Supersession: Hashable, Sendable {
+/// A newer recovery epoch that was detected at the address of a voter.
+package struct SupersedingEpoch: Hashable, Sendable {
   package let epoch: ClusterID
   package let voter: NodeID
 
@@ -26,13 +26,14 @@ package struct EpochRecord: Hashable, Sendable {
 
   /// The node's own epoch.
   package let cluster: ClusterID
-  package private(set) var supersessions: [Supersession] = []
+  package private(set) var supersessions: [SupersedingEpoch] = []
   package private(set) var dismissed: [ClusterID] = []
 
   package init(of cluster: ClusterID) { self.cluster = cluster }
 
-  /// - Returns: whether it was added. One that does not fit is met again after a dismissal.
-  package mutating func add(_ new: Supersession) -> Bool {
+  /// - Returns: whether the epoch was added. An epoch dropped because the list is full is detected
+  ///   again after a dismissal.
+  package mutating func add(_ new: SupersedingEpoch) -> Bool {
     guard !dismissed.contains(new.epoch), supersessions.count < Limits.supersessions,
       !supersessions.contains(where: { $0.epoch == new.epoch })
     else { return false }
@@ -40,7 +41,7 @@ package struct EpochRecord: Hashable, Sendable {
     return true
   }
 
-  /// From now on `epoch` supersedes nothing. May be repeated.
+  /// Records that `epoch` must be ignored and no longer supersedes this node. Idempotent.
   package mutating func dismiss(_ epoch: ClusterID) throws(DismissalError) {
     guard epoch != cluster, epoch.epoch >= cluster.epoch else {
       throw DismissalError(
@@ -59,17 +60,17 @@ package struct EpochRecord: Hashable, Sendable {
     supersessions.removeAll { $0.epoch == epoch }
   }
 
-  /// What the file says about a node of `cluster`; an empty record if there is no file.
+  /// Reads the record for a node of `cluster`. Returns an empty record if there is no file.
   package static func read(
     _ files: some FileSystem, of cluster: ClusterID
-  ) throws(LogFault) -> EpochRecord {
+  ) throws(LogError) -> EpochRecord {
     let bytes: [UInt8]
-    do throws(FileFault) {
+    do throws(FileSystemError) {
       let file = try files.open(OnDiskFormat.epochFile)
       bytes = try file.read(min(try file.size(), Limits.epochFile), at: 0)
     } catch {
       if case .notFound = error { return EpochRecord(of: cluster) }
-      throw LogFault(error)
+      throw LogError(error)
     }
     let stored = try parse(String(decoding: bytes, as: UTF8.self))
     guard stored.cluster != cluster else { return stored }
@@ -81,7 +82,7 @@ package struct EpochRecord: Hashable, Sendable {
   }
 
   /// Replaces the file; durable when it returns.
-  package func write(_ files: some FileSystem) throws(LogFault) {
+  package func write(_ files: some FileSystem) throws(LogError) {
     var text = "cluster \(cluster.number) \(cluster.epoch) \(cluster.epochID)\n"
     for entry in supersessions {
       text += "superseded \(entry.epoch.epoch) \(entry.epoch.epochID) \(entry.voter.number)\n"
@@ -90,32 +91,32 @@ package struct EpochRecord: Hashable, Sendable {
     try files.replace(OnDiskFormat.epochFile, with: Array(text.utf8))
   }
 
-  private static func parse(_ text: String) throws(LogFault) -> EpochRecord {
+  private static func parse(_ text: String) throws(LogError) -> EpochRecord {
     var record: EpochRecord?
     for (index, line) in text.split(separator: "\n").enumerated() {
-      let words = line.split(separator: " ")
-      let numbers = words.dropFirst().compactMap { UInt64($0) }
-      guard numbers.count == words.count - 1 else { throw damaged(line: index + 1) }
+      let fields = line.split(separator: " ")
+      let numbers = fields.dropFirst().compactMap { UInt64($0) }
+      guard numbers.count == fields.count - 1 else { throw corruptionError(line: index + 1) }
       func epoch(of number: UInt64, at first: Int) -> ClusterID {
         ClusterID(number, epoch: numbers[first]).with(epochID: numbers[first + 1])
       }
-      if words[0] == "cluster", numbers.count == 3, record == nil {
+      if fields[0] == "cluster", numbers.count == 3, record == nil {
         record = EpochRecord(of: epoch(of: numbers[0], at: 1))
-      } else if words[0] == "superseded", numbers.count == 3, let own = record?.cluster {
-        _ = record?.add(Supersession(by: epoch(of: own.number, at: 0), at: NodeID(numbers[2])))
-      } else if words[0] == "dismissed", numbers.count == 2, let own = record?.cluster {
+      } else if fields[0] == "superseded", numbers.count == 3, let own = record?.cluster {
+        _ = record?.add(SupersedingEpoch(by: epoch(of: own.number, at: 0), at: NodeID(numbers[2])))
+      } else if fields[0] == "dismissed", numbers.count == 2, let own = record?.cluster {
         record?.dismissed.append(epoch(of: own.number, at: 0))
       } else {
-        throw damaged(line: index + 1)
+        throw corruptionError(line: index + 1)
       }
     }
-    guard let record else { throw damaged(line: 1) }
+    guard let record else { throw corruptionError(line: 1) }
     return record
   }
 
-  private static func damaged(line: Int) -> LogFault {
+  private static func corruptionError(line: Int) -> LogError {
     .damaged(
-      Damage(
+      CorruptionReport(
         path: OnDiskFormat.epochFile, offset: 0, finding: "line \(line) is invalid",
         remedy:
           "copy the file from another member, or remove it; the node then forgets which recovery "

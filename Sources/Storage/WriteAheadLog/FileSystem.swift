@@ -1,100 +1,100 @@
 public import BinaryCodec
 
-/// The port to the disk: one data directory.
+/// Abstracts file access within one data directory.
 ///
-/// Synchronous, because the log is: in production one thread owns it, in simulation one seed does.
-/// Paths are relative to the data directory, separated by "/"; "" is the directory itself. An
-/// implementation promises what POSIX does and no more: written bytes are durable after `sync`,
-/// names after `syncDirectory`; until then a crash may keep any part of them, sector by sector and
-/// name by name.
+/// Calls are synchronous: a single thread owns the log, in production and in simulation. Paths are
+/// relative to the data directory and separated by "/"; "" is the directory itself. Only POSIX
+/// guarantees apply: data is durable after `sync`, and directory entries after `syncDirectory`.
+/// Until then a crash may keep any subset of sectors and entries.
 public protocol FileSystem {
-  /// An open file; closed when its last reference goes.
+  /// An open file, closed when its last reference is released.
   associatedtype File: StoredFile
 
   /// A new, empty file, readable and writable; `.exists` when the name is taken.
-  func create(_ path: String) throws(FileFault) -> File
+  func create(_ path: String) throws(FileSystemError) -> File
 
-  /// A file that exists; `.notFound` when it does not.
-  func open(_ path: String) throws(FileFault) -> File
+  /// Opens an existing file, or throws `.notFound`.
+  func open(_ path: String) throws(FileSystemError) -> File
 
-  /// Makes a directory unless it is there.
-  func createDirectory(_ path: String) throws(FileFault)
+  /// Creates a directory if it does not exist.
+  func createDirectory(_ path: String) throws(FileSystemError)
 
   /// The names in a directory, in no order, without "." and "..".
-  func list(_ path: String) throws(FileFault) -> [String]
+  func list(_ path: String) throws(FileSystemError) -> [String]
 
-  /// Gives a file another name, atomically, replacing what had that name.
-  func rename(_ path: String, to target: String) throws(FileFault)
+  /// Atomically renames a file, replacing any existing target.
+  func rename(_ path: String, to target: String) throws(FileSystemError)
 
   /// Removes a file; `.notFound` when there is none.
-  func remove(_ path: String) throws(FileFault)
+  func remove(_ path: String) throws(FileSystemError)
 
-  /// Prepares the removal of a large file: frees its blocks durably, a few at a time, where freeing
-  /// all at once would make others wait for the disk. A file that somebody has open, or that has
-  /// another name, stays whole. May do nothing.
-  func giveBackBlocks(of path: String) throws(FileFault)
+  /// Durably frees a large file's blocks in small steps before its removal, because freeing them
+  /// all at once can stall other I/O. A file that is open or has another hard link is left intact.
+  /// May be a no-op.
+  func giveBackBlocks(of path: String) throws(FileSystemError)
 
   /// Makes the names in a directory durable: creations, renames and removals (fsync(2) on the
   /// directory).
-  func syncDirectory(_ path: String) throws(FileFault)
+  func syncDirectory(_ path: String) throws(FileSystemError)
 
   /// Bytes that this process may still write to the disk.
-  func freeSpace() throws(FileFault) -> Int
+  func freeSpace() throws(FileSystemError) -> Int
 }
 
 /// An open file of a `FileSystem`. Offsets and sizes are in bytes.
 public protocol StoredFile {
   /// Length of the file.
-  func size() throws(FileFault) -> Int
+  func size() throws(FileSystemError) -> Int
 
-  /// The bytes at `offset`: as many as asked for, fewer only where the file ends.
-  func read(_ count: Int, at offset: Int) throws(FileFault) -> [UInt8]
+  /// Reads `count` bytes at `offset`, or fewer at the end of the file.
+  func read(_ count: Int, at offset: Int) throws(FileSystemError) -> [UInt8]
 
-  /// The same into `buffer`, whose memory is reused if it fits: for reading one large file after
-  /// the other.
-  func read(_ count: Int, at offset: Int, into buffer: inout [UInt8]) throws(FileFault)
+  /// Reads into `buffer`, reusing its memory if it is large enough. Useful for reading several
+  /// large files in sequence.
+  func read(_ count: Int, at offset: Int, into buffer: inout [UInt8]) throws(FileSystemError)
 
   /// Writes all of `bytes` at `offset`, in one system call where the system allows it.
-  func write(_ bytes: Bytes, at offset: Int) throws(FileFault)
+  func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError)
 
-  /// The same for bytes that end at a sector boundary and that nobody reads before the next start.
-  /// They bypass the page cache where the file system allows it. The sector in which they begin is
-  /// written whole, with what it already has before them.
-  func writeThrough(_ bytes: Bytes, at offset: Int) throws(FileFault)
+  /// Writes `bytes`, bypassing the page cache if the file system allows it. For data that ends at a
+  /// sector boundary and is not read until the next start. The first sector is rewritten in full,
+  /// preserving its content before `offset`.
+  func writeThrough(_ bytes: Bytes, at offset: Int) throws(FileSystemError)
 
-  /// Makes the file `size` bytes long and writes zeros to all of it, so that later writes inside it
-  /// need neither space nor metadata. Not durable before `sync`.
-  /// - Parameter rest: called after each run of zeros with its length; a caller that is in no hurry
-  ///   waits there.
-  func allocate(_ size: Int, rest: (_ bytes: Int) -> Void) throws(FileFault)
+  /// Sets the file length to `size` and fills it with zeros, so that later writes need no
+  /// allocation or metadata update. Not durable before `sync`.
+  /// - Parameter rest: called with the length of each chunk written, so that the caller can
+  ///   throttle.
+  func allocate(_ size: Int, rest: (_ bytes: Int) -> Void) throws(FileSystemError)
 
-  /// Cuts or extends the file to `size`.
-  func truncate(to size: Int) throws(FileFault)
+  /// Truncates or extends the file to `size`.
+  func truncate(to size: Int) throws(FileSystemError)
 
-  /// Makes content and size durable (fdatasync(2)). A failure is final: see `FileFault.io`.
-  func sync() throws(FileFault)
+  /// Makes content and size durable (fdatasync(2)). A failure must not be retried: the file's
+  /// content is then unknown.
+  func sync() throws(FileSystemError)
 }
 
 extension StoredFile {
-  /// The same without a rest.
-  public func allocate(_ size: Int) throws(FileFault) { try allocate(size) { _ in } }
+  /// Preallocates the file without throttling.
+  public func allocate(_ size: Int) throws(FileSystemError) { try allocate(size) { _ in } }
 
-  /// For file systems that cannot reuse the memory.
+  /// Default implementation that does not reuse the buffer.
   public func read(
     _ count: Int, at offset: Int, into buffer: inout [UInt8]
-  ) throws(FileFault) {
+  ) throws(FileSystemError) {
     buffer = try read(count, at: offset)
   }
 
-  /// For file systems without a page cache.
-  public func writeThrough(_ bytes: Bytes, at offset: Int) throws(FileFault) {
+  /// Default implementation for file systems without a page cache.
+  public func writeThrough(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
     try write(bytes, at: offset)
   }
 }
 
 extension FileSystem {
   /// Whether `path` names something that can be opened.
-  func exists(_ path: String) throws(FileFault) -> Bool {
+  func exists(_ path: String) throws(FileSystemError) -> Bool {
     do {
       _ = try open(path)
       return true
@@ -104,8 +104,7 @@ extension FileSystem {
     }
   }
 
-  /// Removes a file if it is there.
-  func discard(_ path: String) throws(FileFault) {
+  func removeIfExists(_ path: String) throws(FileSystemError) {
     do {
       try remove(path)
     } catch {
@@ -116,17 +115,17 @@ extension FileSystem {
 
 extension FileSystem {
   /// Replaces a small file in the root directory, atomically and durably.
-  func replace(_ name: String, with bytes: [UInt8]) throws(LogFault) {
+  func replace(_ name: String, with bytes: [UInt8]) throws(LogError) {
     let partial = name + ".partial"
-    do throws(FileFault) {
-      try discard(partial)
+    do throws(FileSystemError) {
+      try removeIfExists(partial)
       let file = try create(partial)
       try file.write(bytes[...], at: 0)
       try file.sync()
       try rename(partial, to: name)
       try syncDirectory("")
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 }

@@ -1,22 +1,24 @@
 package import BinaryCodec
 
-/// What a founder has promised before its directory is formatted: opaque bytes and their checksum.
+/// Persists a founding member's cluster bootstrap state before its data directory is formatted, as
+/// opaque bytes with a checksum.
 package enum FoundingFile {
   private static let file = ChecksummedFile(
     name: OnDiskFormat.foundingFile, limit: Limits.foundingFile)
 
-  /// Nil if the file is missing or corrupt. Either way the founder is then on a new disk.
-  package static func read(_ files: some FileSystem) throws(LogFault) -> Bytes? {
+  /// Returns nil if the file is missing or corrupt. In both cases the node is treated as having a
+  /// new disk.
+  package static func read(_ files: some FileSystem) throws(LogError) -> Bytes? {
     try file.read(files)
   }
 
   /// Durable when it returns.
-  package static func write(_ bytes: Bytes, to files: some FileSystem) throws(LogFault) {
+  package static func write(_ bytes: Bytes, to files: some FileSystem) throws(LogError) {
     try file.write(bytes, to: files)
   }
 
   /// Durable when it returns.
-  package static func remove(from files: some FileSystem) throws(LogFault) {
+  package static func remove(from files: some FileSystem) throws(LogError) {
     try file.remove(from: files)
   }
 }

@@ -1,77 +1,78 @@
 internal import BinaryCodec
 
-/// The identity on disk: written under a partial name, whose rename is the moment at which a
-/// directory is formatted; written again only when the disk begins a new incarnation.
+/// Stores the `DiskIdentity`. The file is written under a temporary name, and its rename is the
+/// commit point of formatting. It is rewritten only when the disk starts a new incarnation.
 enum IdentityFile {
-  private static let twins = TwinSectors(magic: 0x5344_4951, path: OnDiskFormat.identityFile)
+  private static let mirror = MirroredSectors(magic: 0x5344_4951, path: OnDiskFormat.identityFile)
 
   static func writePartial(
     _ files: some FileSystem, _ identity: DiskIdentity
-  ) throws(FileFault) {
-    // Never removed, only overwritten: it tells an interrupted format from a directory that lost
-    // its identity.
+  ) throws(FileSystemError) {
+    // The partial file is overwritten, never removed: it distinguishes an interrupted format from a
+    // directory that lost its identity file.
     let path = OnDiskFormat.identityPartial
     let file = try files.exists(path) ? try files.open(path) : try files.create(path)
-    let sector = twins.encode(encode(identity), generation: 1)
+    let sector = mirror.encode(encode(identity), generation: 1)
     try file.write((sector + sector)[...], at: 0)
     try file.sync()
     try files.syncDirectory("")
   }
 
-  static func commit(_ files: some FileSystem) throws(FileFault) {
+  static func commit(_ files: some FileSystem) throws(FileSystemError) {
     try files.rename(OnDiskFormat.identityPartial, to: OnDiskFormat.identityFile)
     try files.syncDirectory("")
   }
 
-  /// The identity; nil when there is no file. When `repairing`, a lost or older copy is rewritten
-  /// from the other one. Throws when both are lost: then nobody can say whose data this is.
+  /// Reads the identity, or returns nil if there is no file. With `repairing`, a corrupt or stale
+  /// copy is rewritten from the other. Throws if both are corrupt, because the data's owner is then
+  /// unknown.
   static func read(
     _ files: some FileSystem, repairing: Bool, _ notes: inout [RecoveryNote]
-  ) throws(LogFault) -> DiskIdentity? {
+  ) throws(LogError) -> DiskIdentity? {
     do {
       guard try files.exists(OnDiskFormat.identityFile) else { return nil }
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
     let file = try open(files)
     let (copies, newest) = try newest(file)
     if repairing {
-      do { try twins.settle(copies, in: file) } catch { throw LogFault(error) }
+      do { try mirror.makeDurable(copies, in: file) } catch { throw LogError(error) }
     }
     for slot in copies.indices where repairing && copies[slot] != newest {
-      let sector = twins.encode(newest.value, generation: newest.generation)
+      let sector = mirror.encode(newest.value, generation: newest.generation)
       do {
         try file.write(sector[...], at: slot * OnDiskFormat.sectorSize)
         try file.sync()
       } catch {
-        throw LogFault(error)
+        throw LogError(error)
       }
       notes.append(.copyRewritten(path: OnDiskFormat.identityFile, copy: slot))
     }
     return try decode(newest.value)
   }
 
-  /// Makes `identity` durable in place of the one that is there.
-  static func replace(_ files: some FileSystem, by identity: DiskIdentity) throws(LogFault) {
+  /// Durably replaces the stored identity.
+  static func replace(_ files: some FileSystem, by identity: DiskIdentity) throws(LogError) {
     let file = try open(files)
     let generation = try newest(file).newest.generation + 1
     do {
-      try twins.write(encode(identity), generation: generation, to: file)
+      try mirror.write(encode(identity), generation: generation, to: file)
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
-  private static func open(_ files: some FileSystem) throws(LogFault) -> any StoredFile {
-    do { return try files.open(OnDiskFormat.identityFile) } catch { throw LogFault(error) }
+  private static func open(_ files: some FileSystem) throws(LogError) -> any StoredFile {
+    do { return try files.open(OnDiskFormat.identityFile) } catch { throw LogError(error) }
   }
 
   private static func newest(
     _ file: any StoredFile
-  ) throws(LogFault) -> (copies: [TwinSectors.Copy?], newest: TwinSectors.Copy) {
-    let copies = try twins.read(file)
+  ) throws(LogError) -> (copies: [MirroredSectors.Copy?], newest: MirroredSectors.Copy) {
+    let copies = try mirror.read(file)
     guard let newest = copies.compactMap({ $0 }).max(by: { $0.generation < $1.generation }) else {
-      throw damaged("both copies are corrupt")
+      throw corruptionError("both copies are corrupt")
     }
     return (copies, newest)
   }
@@ -82,18 +83,18 @@ enum IdentityFile {
     return writer.bytes
   }
 
-  private static func decode(_ value: [UInt8]) throws(LogFault) -> DiskIdentity {
+  private static func decode(_ value: [UInt8]) throws(LogError) -> DiskIdentity {
     do {
       var reader = ByteReader(value)
       let identity = try DiskIdentity.read(from: &reader)
       try reader.finish()
       return identity
     } catch {
-      throw damaged("\(error)")
+      throw corruptionError("\(error)")
     }
   }
 
-  private static func damaged(_ finding: String) -> LogFault {
-    .damaged(Damage(path: OnDiskFormat.identityFile, offset: 0, finding: finding))
+  private static func corruptionError(_ finding: String) -> LogError {
+    .damaged(CorruptionReport(path: OnDiskFormat.identityFile, offset: 0, finding: finding))
   }
 }

@@ -1,10 +1,9 @@
 internal import EntryFormat
 
-/// Every bound of the log and of its files, with its reason.
+/// Size limits and thresholds of the log and its files.
 enum Limits {
-  /// A record stops taking further entries at this raw size: 1 MiB keeps small what one damaged
-  /// sector destroys, and how long one record takes to decode. Larger groups would save nothing
-  /// more.
+  /// The uncompressed size at which a record accepts no more entries. 1 MiB bounds the loss from
+  /// one corrupt sector and the time to decode a record. Larger records would save nothing more.
   static let recordTarget = 1 << 20
 
   /// The longest body of a record before compression: one entry of the longest payload, and its
@@ -15,39 +14,40 @@ enum Limits {
   /// costs.
   static let compressionThreshold = 8 << 10
 
-  /// A compressed block is kept when it saves at least one part in so many. For less, compressing
-  /// takes more time than the disk saves.
-  static let leastSaving = 4
+  /// A compressed block is kept only if it saves at least 1/n of the size. Below that, compression
+  /// costs more time than it saves in disk I/O.
+  static let minSavingDivisor = 4
 
-  /// After a record that did not shrink, at most so many are stored without trying. To try one in
-  /// 33 costs 3 % of trying all, and when values change to documents that shrink, no more than
-  /// these are missed.
-  static let mostUntried = 32
+  /// The maximum number of records stored without attempting compression after an incompressible
+  /// one. Trying one in 33 costs 3 % of trying all, and at most this many are missed when the data
+  /// becomes compressible.
+  static let maxCompressionSkips = 32
 
   /// Smallest segment that can hold its header and one small record.
-  static let smallestSegment = 4 * OnDiskFormat.sectorSize
+  static let minSegmentSize = 4 * OnDiskFormat.sectorSize
 
   /// Raw bytes of a snapshot chunk: large enough for LZ4 to reach its ratio, small enough that
   /// reader and writer stay in the processor's cache.
   static let snapshotChunk = 256 << 10
 
-  /// Bytes of a snapshot that is being written which may wait for their sync: two or three
-  /// milliseconds of the disk's time, so that a sync of the log behind them is not late.
+  /// The maximum unsynced bytes while writing a snapshot: 2 to 3 ms of disk time, so that a log
+  /// sync queued after them is not delayed.
   static let snapshotUnsynced = 1 << 20
 
-  /// The same while the node is stopping and does nothing else: a tenth of a second of a slow
-  /// disk's time.
-  static let snapshotUnsyncedAlone = 16 << 20
+  /// The maximum unsynced snapshot bytes during shutdown, when there is no competing I/O: about 100
+  /// ms on a slow disk.
+  static let snapshotUnsyncedAtShutdown = 16 << 20
 
-  /// Bytes of the reserve file that are written at once: a disk is as fast with more.
-  static let noiseRun = 1 << 20
+  /// Bytes per write when filling the reserve file. Larger writes are no faster.
+  static let reserveWriteSize = 1 << 20
 
-  /// The same for each address, and for a file that has one line for each of 256 members.
+  /// The maximum size in bytes of one address, and of the addresses file with a line for each of
+  /// 256 members.
   static let address = 300
   static let addressFile = 256 << 10
 
-  /// Epochs that supersede a node, and that it has dismissed: a drill a week for twenty years. Each
-  /// is a line of at most 60 bytes.
+  /// Limits for the epochs file: superseding epochs, dismissed epochs (a weekly recovery drill for
+  /// twenty years) and file size. Each epoch takes a line of at most 60 bytes.
   static let supersessions = 16
   static let dismissedEpochs = 1024
   static let epochFile = 64 << 10
@@ -55,6 +55,7 @@ enum Limits {
   /// Longest encoded snapshot descriptor: 256 members with two addresses of 300 bytes each, rounded
   /// up.
   static let snapshotHeader = 256 << 10
-  /// Bytes of a founding file: a proposal for nine founders with long names takes under 8 KiB.
+  /// The maximum size of the cluster bootstrap file. A proposal for nine founding members with long
+  /// names takes under 8 KiB.
   static let foundingFile = 1 << 17
 }

@@ -1,27 +1,28 @@
 public import RaftTypes
 
-/// Everything of a directory that can be read, for recovering a cluster from what is left.
-/// `WriteAheadLog.open` is stricter: it refuses what this only reports.
+/// All readable contents of a data directory, for disaster recovery. Unlike `WriteAheadLog.open`,
+/// this reports corruption instead of failing on it.
 public struct LogContents: Equatable, Sendable {
   public let identity: DiskIdentity
-  /// Nil when it is lost, in both copies.
-  public private(set) var ballot: Ballot?
-  /// The snapshots that are sound to their last byte, newest first.
+  /// The Raft hard state (term and vote), or nil if both copies are lost.
+  public private(set) var ballot: HardState?
+  /// The fully verified snapshots, newest first.
   public private(set) var snapshots: [SnapshotFile] = []
-  /// Before the first slot.
+  /// The log position immediately before the first entry in `slots`.
   public var base: LogPosition { replay.base }
-  /// The log up to the first place that cannot be read; rotten bodies are faulty slots.
+  /// The log up to the first unreadable record. Entries with corrupt bodies appear as `.faulty`
+  /// slots.
   public var slots: [LogSlot] { replay.slots }
-  /// What is wrong, in the order of the files.
-  public private(set) var damages: [Damage] = []
-  /// The log may continue after a place that cannot be read, so `slots` may be only its beginning.
+  /// The corruption found, in file order.
+  public private(set) var damages: [CorruptionReport] = []
+  /// Whether reading stopped at unreadable data, so that `slots` may be only a prefix of the log.
   public private(set) var isLogCut = false
-  /// Records of the log are there, a header at least.
+  /// Whether at least one segment header was read.
   private var hasLog = false
   private var replay = LogReplay(base: .origin)
 
   /// Reads a whole directory, changing nothing. Throws like `LogInspection.run`.
-  public init(_ files: some FileSystem) throws(LogFault) {
+  public init(_ files: some FileSystem) throws(LogError) {
     var findings: [LogFinding] = []
     try LogInspection(files).run { findings.append($0) }
     guard case .identity(let identity)? = findings.first else {
@@ -30,8 +31,8 @@ public struct LogContents: Equatable, Sendable {
     self.init(identity, findings.dropFirst())
   }
 
-  /// Whose directory it is, and no more. Throws like `LogInspection.run`.
-  public static func identity(_ files: some FileSystem) throws(LogFault) -> DiskIdentity {
+  /// Reads only the directory's identity. Throws like `LogInspection.run`.
+  public static func identity(_ files: some FileSystem) throws(LogError) -> DiskIdentity {
     var notes: [RecoveryNote] = []
     guard let identity = try IdentityFile.read(files, repairing: false, &notes) else {
       throw .file(.notFound(path: OnDiskFormat.identityFile))
@@ -39,10 +40,10 @@ public struct LogContents: Equatable, Sendable {
     return identity
   }
 
-  /// The same as a value.
+  /// Creates the contents from given values, without reading a disk.
   public init(
-    identity: DiskIdentity, ballot: Ballot?, snapshots: [SnapshotFile],
-    base: LogPosition, slots: [LogSlot], damages: [Damage] = [], isLogCut: Bool = false
+    identity: DiskIdentity, ballot: HardState?, snapshots: [SnapshotFile],
+    base: LogPosition, slots: [LogSlot], damages: [CorruptionReport] = [], isLogCut: Bool = false
   ) {
     self.identity = identity
     self.ballot = ballot
@@ -53,15 +54,16 @@ public struct LogContents: Equatable, Sendable {
     hasLog = true
   }
 
-  /// - Parameter findings: of one inspection, after the identity.
+  /// - Parameter findings: the results of one `LogInspection`, excluding the leading identity.
   init(_ identity: DiskIdentity, _ findings: some Sequence<LogFinding>) {
     self.identity = identity
-    for finding in findings { take(finding) }
+    for finding in findings { apply(finding) }
     if !hasLog { isLogCut = true }
     snapshots.sort { $0.descriptor.position.index > $1.descriptor.position.index }
   }
 
-  /// The end of the log, or of the newest snapshot where that takes the log's place (§7).
+  /// The last log position, or the newest snapshot's position if the snapshot supersedes the log
+  /// (Raft §7).
   public var last: LogPosition {
     guard let newest = snapshots.first?.descriptor.position else { return replay.last }
     return newest.index > replay.last.index || !holds(newest) && newest.index > base.index
@@ -71,12 +73,12 @@ public struct LogContents: Equatable, Sendable {
   /// The slot at `index`; nil outside the log.
   public func slot(at index: LogIndex) -> LogSlot? { replay.slot(at: index) }
 
-  /// Whether the log has this position, or begins right behind it.
+  /// Whether the log contains `position` or starts immediately after it.
   public func holds(_ position: LogPosition) -> Bool {
     base == position || slot(at: position.index)?.position == position
   }
 
-  private mutating func take(_ finding: LogFinding) {
+  private mutating func apply(_ finding: LogFinding) {
     switch finding {
     case .identity, .tornTail: break
     case .ballot(let found, _): ballot = found
@@ -84,22 +86,22 @@ public struct LogContents: Equatable, Sendable {
     case .segment(let segment): begin(segment)
     case .record(let record, let entries): add(record, entries)
     case .faulty(let record): add(record, nil)
-    case .damage(let damage):
-      damages.append(damage)
-      if damage.path.hasPrefix(OnDiskFormat.logDirectory) { isLogCut = true }
+    case .damage(let corruption):
+      damages.append(corruption)
+      if corruption.path.hasPrefix(OnDiskFormat.logDirectory) { isLogCut = true }
     }
   }
 
   private mutating func begin(_ segment: SegmentDescription) {
     if segment.isReset || !hasLog {
-      // Damage in segments that a reset made void does not matter.
+      // Ignore corruption in segments that a log reset made obsolete.
       replay = LogReplay(base: segment.base)
       isLogCut = false
       hasLog = true
     } else if segment.base != replay.last, !isLogCut {
       isLogCut = true
       damages.append(
-        Damage(
+        CorruptionReport(
           path: segment.path, offset: 0,
           finding:
             """
@@ -113,6 +115,6 @@ public struct LogContents: Equatable, Sendable {
   private mutating func add(_ record: RecordDescription, _ entries: [Entry]?) {
     guard !isLogCut else { return }
     isLogCut = !replay.apply(
-      isFill: record.isFill, first: record.first, last: record.last.index, entries)
+      isRepair: record.isFill, first: record.first, last: record.last.index, entries)
   }
 }

@@ -1,26 +1,26 @@
 public import RaftTypes
 
-/// One thing that an inspection found, in the order of the files.
+/// One result of inspecting a data directory. Results are reported in file order.
 public enum LogFinding: Equatable, Sendable {
-  /// Whose directory it is.
+  /// The cluster, node and disk that the directory belongs to.
   case identity(DiskIdentity)
-  /// The ballot, and which of its two copies (0, 1) are lost; nil when both are: the next start
-  /// renews the disk's incarnation.
-  case ballot(Ballot?, lostCopies: [Int])
-  /// A snapshot whose state was read to its last byte.
+  /// The Raft hard state and the indexes (0, 1) of its lost copies. The state is nil if both are
+  /// lost; the next start then assigns a new disk incarnation.
+  case ballot(HardState?, lostCopies: [Int])
+  /// A fully verified snapshot.
   case snapshot(SnapshotFile)
   /// A segment's header.
   case segment(SegmentDescription)
-  /// A record whose body is sound, with its entries.
+  /// An intact record and its entries.
   case record(RecordDescription, entries: [Entry])
-  /// A record whose body rotted: its entries are faulty slots, unless a later record fills them.
+  /// A record with a corrupt body. Its entries are unreadable unless a later record repairs them.
   case faulty(RecordDescription)
-  /// The last segment ends in an interrupted write, which the next start will cut off.
+  /// The last segment ends in a torn write, which the next start truncates.
   case tornTail(path: String, offset: Int)
-  /// Bytes that a start would refuse.
-  case damage(Damage)
+  /// Corruption, which may prevent the node from starting.
+  case damage(CorruptionReport)
 
-  /// Whether a healthy directory has none of this.
+  /// Whether this result indicates corruption.
   public var isTrouble: Bool {
     switch self {
     case .identity, .snapshot, .segment, .tornTail: false
@@ -38,9 +38,9 @@ public struct SegmentDescription: Hashable, Sendable {
   public let sequence: UInt64
   /// Length of the file in bytes.
   public let size: Int
-  /// The last entry before the segment's.
+  /// The position of the last entry before this segment.
   public let base: LogPosition
-  /// Everything before it is void.
+  /// Whether the log was reset at this segment, making all earlier segments obsolete.
   public let isReset: Bool
 }
 
@@ -48,27 +48,27 @@ public struct SegmentDescription: Hashable, Sendable {
 public struct RecordDescription: Hashable, Sendable {
   /// Relative to the data directory.
   public let path: String
-  /// The offsets of its head and of the next record's.
+  /// The offset of this record's header; `end` is the offset of the next record's.
   public let offset: Int
   public let end: Int
-  /// Fills faulty slots instead of appending.
+  /// Whether the record repairs corrupt entries instead of appending new ones.
   public let isFill: Bool
   public let first: LogPosition
   public let last: LogPosition
-  /// Bytes of its body on the disk, and before compression.
+  /// The body size on disk, in bytes; `raw` is the uncompressed size.
   public let stored: Int
   public let raw: Int
   public let isCompressed: Bool
   public let checksum: UInt32
-  /// The offset of a lost identity, when one of the two is lost.
+  /// The offset of the corrupt copy of the record header, or nil if both copies are intact.
   public let lostIdentity: Int?
 
-  init(_ found: SegmentScanner.Found, path: String) {
-    let identity = found.identity
+  init(_ record: SegmentScanner.ScannedRecord, path: String) {
+    let identity = record.header
     self.path = path
     offset = identity.offset
     end = identity.end
-    isFill = identity.kind == .fill
+    isFill = identity.kind == .repair
     first = LogPosition(term: identity.term, index: identity.first)
     last = LogPosition(term: identity.term, index: identity.last)
     stored = identity.stored
@@ -76,6 +76,6 @@ public struct RecordDescription: Hashable, Sendable {
     isCompressed = identity.encoding == .lz4
     checksum = identity.checksum
     lostIdentity =
-      !found.headIsSound ? identity.offset : !found.copyIsSound ? identity.copyOffset : nil
+      !record.headIsValid ? identity.offset : !record.copyIsValid ? identity.copyOffset : nil
   }
 }

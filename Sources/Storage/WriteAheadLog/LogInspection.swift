@@ -10,55 +10,56 @@ public struct LogInspection<Files: FileSystem> {
 
   public init(_ files: Files) { self.files = files }
 
-  /// Hands every finding to `visit`. Throws only what leaves nothing to look at: no identity, or a
-  /// fault of the file system. An unformatted directory is a `.file(.notFound)` of the identity.
-  public func run(_ visit: (LogFinding) -> Void) throws(LogFault) {
+  /// Calls `visit` for each result. Throws only if inspection is impossible: the identity is
+  /// unreadable or the file system fails. An unformatted directory throws `.file(.notFound)` for
+  /// the identity file.
+  public func run(_ visit: (LogFinding) -> Void) throws(LogError) {
     var notes: [RecoveryNote] = []
     guard let identity = try IdentityFile.read(files, repairing: false, &notes) else {
       throw .file(.notFound(path: OnDiskFormat.identityFile))
     }
     visit(.identity(identity))
-    report(visit) { () throws(LogFault) in
-      let (ballot, lost) = try BallotFile.inspect(files, identity)
-      visit(.ballot(ballot, lostCopies: lost))
+    reportingErrors(visit) { () throws(LogError) in
+      let (hardState, lost) = try HardStateFile.inspect(files, identity)
+      visit(.ballot(hardState, lostCopies: lost))
     }
     for position in try names(OnDiskFormat.snapshotDirectory)
       .compactMap(SnapshotFormat.position).sorted(by: { $0.index < $1.index })
     {
-      report(visit) { () throws(LogFault) in try snapshot(position, visit) }
+      reportingErrors(visit) { () throws(LogError) in try inspectSnapshot(position, visit) }
     }
-    try segments(identity, visit)
+    try inspectSegments(identity, visit)
   }
 
-  private func names(_ directory: String) throws(LogFault) -> [String] {
-    do { return try files.list(directory) } catch { throw LogFault(error) }
+  private func names(_ directory: String) throws(LogError) -> [String] {
+    do { return try files.list(directory) } catch { throw LogError(error) }
   }
 
-  private func snapshot(
+  private func inspectSnapshot(
     _ position: LogPosition, _ visit: (LogFinding) -> Void
-  ) throws(LogFault) {
+  ) throws(LogError) {
     let reader = try SnapshotReader(files, path: SnapshotFormat.path(position))
-    let lost = try reader.lostCopy()
+    let lost = try reader.findCorruptHeaderCopy()
     visit(
       .snapshot(
         SnapshotFile(descriptor: reader.descriptor, path: reader.path, size: reader.size)))
     if let lost {
       visit(
         .damage(
-          Damage(
+          CorruptionReport(
             path: reader.path, offset: lost,
             finding: "one of the two header copies is corrupt",
             remedy: "the next start rewrites it")))
     }
   }
 
-  private func segments(
+  private func inspectSegments(
     _ identity: DiskIdentity, _ visit: (LogFinding) -> Void
-  ) throws(LogFault) {
+  ) throws(LogError) {
     let sequences = try names(OnDiskFormat.logDirectory)
       .compactMap(OnDiskFormat.segmentSequence).sorted()
     for sequence in sequences {
-      report(visit) { () throws(LogFault) in
+      reportingErrors(visit) { () throws(LogError) in
         let header = try SegmentReader.header(files, sequence, identity)
         let reader = try SegmentReader(files, header)
         visit(
@@ -66,44 +67,44 @@ public struct LogInspection<Files: FileSystem> {
             SegmentDescription(
               path: reader.path, sequence: sequence, size: header.size, base: header.base,
               isReset: header.isReset)))
-        try records(reader, isLast: sequence == sequences.last, visit)
+        try inspectRecords(reader, isLast: sequence == sequences.last, visit)
       }
     }
   }
 
-  private func records(
+  private func inspectRecords(
     _ reader: SegmentReader, isLast: Bool, _ visit: (LogFinding) -> Void
-  ) throws(LogFault) {
+  ) throws(LogError) {
     var scanner = reader.scanner()
-    while let found = try scanner.next() {
-      let description = RecordDescription(found, path: reader.path)
-      guard let body = found.body else {
+    while let record = try scanner.next() {
+      let description = RecordDescription(record, path: reader.path)
+      guard let body = record.body else {
         visit(.faulty(description))
         continue
       }
       do {
-        let entries = try RecordBody.unpack(body, as: found.identity)
+        let entries = try RecordBody.decode(body, as: record.header)
         visit(.record(description, entries: entries))
       } catch {
         throw .damaged(
-          Damage(path: reader.path, offset: description.offset, finding: "\(error)"))
+          CorruptionReport(path: reader.path, offset: description.offset, finding: "\(error)"))
       }
     }
     if let proof = try scanner.evidenceOfDurability() {
       throw .damaged(
-        Damage(
+        CorruptionReport(
           path: reader.path, offset: scanner.position,
           finding:
             "unreadable record; the data at byte \(proof) shows that the record was synced to disk")
       )
     }
-    if isLast, try scanner.hasTraces() {
+    if isLast, try scanner.hasTornWrite() {
       visit(.tornTail(path: reader.path, offset: scanner.position))
     }
   }
 
-  private func report(
-    _ visit: (LogFinding) -> Void, _ body: () throws(LogFault) -> Void
+  private func reportingErrors(
+    _ visit: (LogFinding) -> Void, _ body: () throws(LogError) -> Void
   ) {
     do {
       try body()
@@ -111,7 +112,7 @@ public struct LogInspection<Files: FileSystem> {
       switch error {
       case .damaged(let damage): visit(.damage(damage))
       case .poisoned, .diskFull, .unsupportedVersion, .foreign, .alreadyFormatted, .file:
-        visit(.damage(Damage(path: "", offset: 0, finding: "\(error)")))
+        visit(.damage(CorruptionReport(path: "", offset: 0, finding: "\(error)")))
       }
     }
   }

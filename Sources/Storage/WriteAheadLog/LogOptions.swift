@@ -1,20 +1,22 @@
-/// Sizes that a log is opened with. They may differ from run to run; files keep what they were made
-/// with.
+/// Size settings for opening a log. They may change between runs; existing files keep their
+/// original sizes.
 public struct LogOptions: Hashable, Sendable {
-  /// Bytes of a segment. 64 MiB: rolling is rare, a recycled file is reused within minutes under
-  /// load.
+  /// The segment size in bytes. At the default of 64 MiB, rotation is rare and a recycled file is
+  /// reused within minutes under load.
   public let segmentSize: Int
-  /// Bytes of the reserve file: what a snapshot and the next segment may need on a full disk.
+  /// The size of the reserve file, which is released on a full disk to make room for a snapshot and
+  /// the next segment.
   public let reserveSize: Int
-  /// Recycled segments that are kept for reuse; further ones are removed. A snapshot mark of a busy
-  /// log frees as many bytes of segments as the state has, up to a GiB (more above 4 GiB). When all
-  /// of those are kept, no new segment has to be zeroed while clients write.
+  /// The maximum number of recycled segments kept for reuse. On a busy log each snapshot frees
+  /// segments totaling the state size, up to 1 GiB (more for states above 4 GiB). Keeping them all
+  /// avoids zero-filling new segments while clients write.
   public let spareLimit: Int
-  /// How many bytes of segments before the newest snapshot's a start still reads, for followers
-  /// that are a little behind.
+  /// The number of log bytes before the newest snapshot's segment that are loaded at startup, for
+  /// slightly lagging followers.
   public let readTail: Int
 
-  /// Bytes at the end of the last segment that a full disk keeps for the entries of an election.
+  /// Bytes at the end of the last segment reserved for leader election entries when the disk is
+  /// full.
   var electionReserve: Int { segmentSize / 4 }
 
   /// - Precondition: `segmentSize` is a multiple of 4096, at least four sectors, below 4 GiB.
@@ -23,7 +25,7 @@ public struct LogOptions: Hashable, Sendable {
     readTail: Int = 16 << 20
   ) {
     precondition(
-      segmentSize % OnDiskFormat.sectorSize == 0 && segmentSize >= Limits.smallestSegment
+      segmentSize % OnDiskFormat.sectorSize == 0 && segmentSize >= Limits.minSegmentSize
         && segmentSize <= UInt32.max && reserveSize >= 0 && spareLimit >= 1 && readTail >= 0,
       "LogOptions: segment \(segmentSize), reserve \(reserveSize), spares \(spareLimit)")
     self.segmentSize = segmentSize

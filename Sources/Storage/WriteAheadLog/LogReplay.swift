@@ -1,19 +1,19 @@
 internal import RaftTypes
 
-/// The log as its records, read in order, build it.
+/// Rebuilds the in-memory log by applying records in order.
 struct LogReplay: Equatable {
-  /// Before the first slot; the end of an empty log.
+  /// The position before the first slot, which is also the last position if the log is empty.
   private(set) var base: LogPosition
   private(set) var slots: [LogSlot]
 
-  // The last entry that was passed over.
-  private var passed: LogIndex
+  private var lastSkipped: LogIndex
 
-  /// - Parameter passed: the last entry before `base` whose record was skipped; zero when none was.
-  init(base: LogPosition, slots: [LogSlot] = [], passed: LogIndex = .zero) {
+  /// - Parameter lastSkipped: the index of the last entry whose record was skipped, or zero if none
+  ///   was.
+  init(base: LogPosition, slots: [LogSlot] = [], lastSkipped: LogIndex = .zero) {
     self.base = base
     self.slots = slots
-    self.passed = passed
+    self.lastSkipped = lastSkipped
   }
 
   var last: LogPosition { slots.last?.position ?? base }
@@ -26,34 +26,36 @@ struct LogReplay: Equatable {
     return slots[index.distance(from: first)]
   }
 
-  /// - Parameter entries: nil when the body rotted.
-  /// - Returns: false when the record does not continue the log.
-  mutating func apply(_ identity: RecordIdentity, _ entries: [Entry]?) -> Bool {
+  /// - Parameter entries: nil if the record body is corrupt.
+  /// - Returns: false if the record would leave a gap in the log.
+  mutating func apply(_ header: RecordHeader, _ entries: [Entry]?) -> Bool {
     apply(
-      isFill: identity.kind == .fill,
-      first: LogPosition(term: identity.term, index: identity.first), last: identity.last, entries)
+      isRepair: header.kind == .repair,
+      first: LogPosition(term: header.term, index: header.first), last: header.last, entries)
   }
 
-  /// The same for a record that is known by its description.
+  /// Applies a record given its kind and entry range. Returns false if it would leave a gap in the
+  /// log.
   mutating func apply(
-    isFill: Bool, first: LogPosition, last end: LogIndex, _ entries: [Entry]?
+    isRepair: Bool, first: LogPosition, last end: LogIndex, _ entries: [Entry]?
   ) -> Bool {
     guard first.index <= last.index.next else { return false }
-    if isFill { fill(entries ?? []) } else { append(first, through: end, entries) }
+    if isRepair { repair(entries ?? []) } else { append(first, through: end, entries) }
     return true
   }
 
-  /// Skips an append whose entries nobody needs; comes before any that is needed.
-  /// - Returns: false when the record does not continue the log.
-  mutating func pass(_ identity: RecordIdentity) -> Bool {
-    guard slots.isEmpty, identity.first == base.index.next else { return false }
-    base = LogPosition(term: identity.term, index: identity.last)
-    passed = identity.last
+  /// Skips an append record whose entries are not needed. Only valid before any entry has been
+  /// applied.
+  /// - Returns: false if the record does not continue the log.
+  mutating func skip(_ header: RecordHeader) -> Bool {
+    guard slots.isEmpty, header.first == base.index.next else { return false }
+    base = LogPosition(term: header.term, index: header.last)
+    lastSkipped = header.last
     return true
   }
 
   /// Whether the record of `index` was skipped.
-  func hasPassed(_ index: LogIndex) -> Bool { index <= passed }
+  func hasSkipped(_ index: LogIndex) -> Bool { index <= lastSkipped }
 
   private mutating func append(
     _ first: LogPosition, through end: LogIndex, _ entries: [Entry]?
@@ -74,7 +76,7 @@ struct LogReplay: Equatable {
     }
   }
 
-  private mutating func fill(_ entries: [Entry]) {
+  private mutating func repair(_ entries: [Entry]) {
     for entry in entries {
       guard case .faulty(entry.position) = slot(at: entry.index),
         let first = slots.first?.position.index

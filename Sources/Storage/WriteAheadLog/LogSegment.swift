@@ -4,7 +4,8 @@ internal import RaftTypes
 struct LogSegment {
   let sequence: UInt64
   let size: Int
-  /// The highest index that any of its records mentions: below a compaction it is no longer needed.
-  var highest: LogIndex
+  /// The highest index in any record of the segment. The segment is obsolete once the log is
+  /// compacted through this index.
+  var highestIndex: LogIndex
   var path: String { OnDiskFormat.segmentPath(sequence) }
 }

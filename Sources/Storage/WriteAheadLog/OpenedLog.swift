@@ -2,21 +2,22 @@ internal import BinaryCodec
 internal import Determinism
 internal import RaftTypes
 
-/// The log as it was read from its segments, for the running log to continue.
+/// The log state recovered from the segments at startup.
 struct OpenedLog<Files: FileSystem> {
   private(set) var segments: [LogSegment] = []
   let file: Files.File
-  private(set) var group: RecordGroup
+  private(set) var batch: RecordBatch
   private(set) var replay: LogReplay
-  // The records before this place are not needed: in its segment they are only checked, earlier
-  // segments are not read.
-  private let needed: Place
-  // A later record replaces one of those, so they are needed after all.
-  private var isMisread = false
-  /// The sector in which the log ends cannot be read: nothing can be written beside what it holds.
+  // Records before this location are not replayed. Those in the same segment are only verified;
+  // earlier segments are not read.
+  private let replayStart: RecordLocation
+  // Set when a later record overwrites skipped entries, so the log must be read again from the
+  // start.
+  private var needsFullReplay = false
+  /// Whether the log's last sector is unreadable, so that no record can be appended in it.
   private(set) var endIsUnreadable = false
-  /// Segments that a reset made void and a crash left behind, oldest first.
-  let void: [LogSegment]
+  /// Segments made obsolete by a reset but not yet recycled because of a crash, oldest first.
+  let obsoleteSegments: [LogSegment]
 
   var last: LogPosition { replay.last }
 
@@ -28,107 +29,107 @@ struct OpenedLog<Files: FileSystem> {
       })
   }
 
-  private struct Place {
+  private struct RecordLocation {
     let sequence: UInt64
     let offset: Int
 
-    func isBehind(_ identity: RecordIdentity) -> Bool {
-      (identity.sequence, identity.offset) < (sequence, offset)
+    func isAfter(_ header: RecordHeader) -> Bool {
+      (header.sequence, header.offset) < (sequence, offset)
     }
   }
 
-  /// Reads the segments whose entries are wanted, and makes the last group durable once more.
+  /// Reads the required segments, then rewrites and syncs the last batch of records.
   ///
-  /// Earlier segments are not read: the headers say where the log continues, and their records
-  /// matter only if the snapshot is damaged. The scrubber checks them.
+  /// Earlier segments are not read: the headers give the log's position, and their records matter
+  /// only if the snapshot is corrupt. The scrubber verifies them.
   ///
-  /// - Parameters:
-  ///   - covered: up to here a sound snapshot stands for the log.
-  ///   - tail: bytes of segments before those that go beyond it whose entries are wanted too.
+  /// - Parameter covered: the last index covered by a valid snapshot.
+  /// - Parameter tail: how many bytes to load from segments that the snapshot fully covers.
   static func read(
     _ files: Files, _ identity: DiskIdentity, covered: LogIndex, tail: Int,
     _ notes: inout [RecoveryNote]
-  ) throws(LogFault) -> OpenedLog {
-    var found = notes
-    var log = try OpenedLog(files, identity, covered: covered, tail: tail, &found)
-    if log.isMisread {
-      found = notes
-      log = try OpenedLog(files, identity, covered: .zero, tail: 0, &found)
+  ) throws(LogError) -> OpenedLog {
+    var attemptNotes = notes
+    var log = try OpenedLog(files, identity, covered: covered, tail: tail, &attemptNotes)
+    if log.needsFullReplay {
+      attemptNotes = notes
+      log = try OpenedLog(files, identity, covered: .zero, tail: 0, &attemptNotes)
     }
-    notes = found
+    notes = attemptNotes
     return log
   }
 
   private init(
     _ files: Files, _ identity: DiskIdentity, covered: LogIndex, tail: Int,
     _ notes: inout [RecoveryNote]
-  ) throws(LogFault) {
+  ) throws(LogError) {
     let headers = try Self.headers(files, identity)
     let start = headers.lastIndex { $0.isReset } ?? 0
-    void = headers[..<start].map {
-      LogSegment(sequence: $0.sequence, size: $0.size, highest: $0.base.index)
+    obsoleteSegments = headers[..<start].map {
+      LogSegment(sequence: $0.sequence, size: $0.size, highestIndex: $0.base.index)
     }
-    let counting = headers[start...]
-    guard let first = counting.first, let end = counting.last else {
+    let live = headers[start...]
+    guard let first = live.first, let end = live.last else {
       throw .damaged(
-        Damage(path: OnDiskFormat.logDirectory, offset: 0, finding: "there is no log segment"))
+        CorruptionReport(
+          path: OnDiskFormat.logDirectory, offset: 0, finding: "there is no log segment"))
     }
     do {
       file = try files.open(OnDiskFormat.segmentPath(end.sequence))
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
-    let needed = Self.needed(counting, covered, tail)
-    self.needed = needed
-    let unread = counting.prefix { $0.sequence < needed.sequence }
-    let behind = counting.dropFirst(unread.count)
-    let base = behind.first?.base ?? first.base
-    replay = LogReplay(base: base, passed: unread.isEmpty ? .zero : base.index)
-    group = RecordGroup(sequence: end.sequence, start: OnDiskFormat.firstRecord, chain: 0)
-    // Later entries in them were replaced before they ended.
-    segments = zip(unread, counting.dropFirst()).map { header, next in
+    let replayStart = Self.replayStart(live, covered, tail)
+    self.replayStart = replayStart
+    let unread = live.prefix { $0.sequence < replayStart.sequence }
+    let toRead = live.dropFirst(unread.count)
+    let base = toRead.first?.base ?? first.base
+    replay = LogReplay(base: base, lastSkipped: unread.isEmpty ? .zero : base.index)
+    batch = RecordBatch(sequence: end.sequence, start: OnDiskFormat.firstRecord, chain: 0)
+    // Any entry in an unread segment beyond the next segment's base index has been overwritten.
+    segments = zip(unread, live.dropFirst()).map { header, next in
       LogSegment(
-        sequence: header.sequence, size: header.size, highest: next.base.index)
+        sequence: header.sequence, size: header.size, highestIndex: next.base.index)
     }
     var buffer: [UInt8] = []
-    for (header, next) in zip(behind, behind.dropFirst().map(Optional.some) + [nil]) {
+    for (header, next) in zip(toRead, toRead.dropFirst().map(Optional.some) + [nil]) {
       let reader = try SegmentReader(files, header, reusing: &buffer)
       try read(reader, next, &notes)
-      guard !isMisread else { return }
+      guard !needsFullReplay else { return }
       buffer = reader.bytes
     }
   }
 
-  private static func needed(
+  private static func replayStart(
     _ headers: ArraySlice<SegmentHeader>, _ covered: LogIndex, _ tail: Int
-  ) -> Place {
+  ) -> RecordLocation {
     guard var last = headers.lastIndex(where: { $0.base.index < covered }) else {
-      return Place(sequence: 0, offset: 0)
+      return RecordLocation(sequence: 0, offset: 0)
     }
     var missing = tail
     while missing > 0, last > headers.startIndex {
       last -= 1
       missing -= headers[last].size
     }
-    return Place(sequence: headers[last].sequence, offset: max(0, -missing))
+    return RecordLocation(sequence: headers[last].sequence, offset: max(0, -missing))
   }
 
   private static func headers(
     _ files: Files, _ identity: DiskIdentity
-  ) throws(LogFault) -> [SegmentHeader] {
+  ) throws(LogError) -> [SegmentHeader] {
     let names: [String]
     do {
       names = try files.list(OnDiskFormat.logDirectory)
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
     var headers: [SegmentHeader] = []
     for sequence in names.compactMap(OnDiskFormat.segmentSequence).sorted() {
       let header = try SegmentReader.header(files, sequence, identity)
-      if let before = headers.last, !header.isReset, before.sequence + 1 != sequence {
+      if let previous = headers.last, !header.isReset, previous.sequence + 1 != sequence {
         throw .damaged(
-          Damage(
-            path: OnDiskFormat.segmentPath(before.sequence + 1), offset: 0,
+          CorruptionReport(
+            path: OnDiskFormat.segmentPath(previous.sequence + 1), offset: 0,
             finding: "a log segment is missing from the sequence"))
       }
       headers.append(header)
@@ -138,97 +139,99 @@ struct OpenedLog<Files: FileSystem> {
 
   private mutating func read(
     _ reader: SegmentReader, _ next: SegmentHeader?, _ notes: inout [RecoveryNote]
-  ) throws(LogFault) {
+  ) throws(LogError) {
     notes += reader.unreadable.map { .unreadableSector(path: reader.path, offset: $0) }
     var segment = LogSegment(
       sequence: reader.header.sequence, size: reader.header.size,
-      highest: reader.header.base.index)
+      highestIndex: reader.header.base.index)
     var scanner = reader.scanner()
     var durable = OnDiskFormat.firstRecord
-    while let found = try scanner.next() {
-      try apply(found, reader.path, &notes)
-      guard !isMisread else { return }
-      segment.highest = max(segment.highest, found.identity.last)
-      durable = found.identity.durable
+    while let record = try scanner.next() {
+      try apply(record, reader.path, &notes)
+      guard !needsFullReplay else { return }
+      segment.highestIndex = max(segment.highestIndex, record.header.last)
+      durable = record.header.durable
     }
     segments.append(segment)
     if let next {
       guard next.previous == scanner.chain, next.base == replay.last else {
-        throw Self.gap(
+        throw Self.gapError(
           scanner, "the next segment starts with the continuation of a different record")
       }
     } else {
-      try end(reader, scanner, durable: durable, &notes)
+      try recoverTail(reader, scanner, durable: durable, &notes)
     }
   }
 
   private mutating func apply(
-    _ found: SegmentScanner.Found, _ path: String, _ notes: inout [RecoveryNote]
-  ) throws(LogFault) {
-    let identity = found.identity
-    if identity.kind == .append, needed.isBehind(identity) {
-      isMisread = !replay.pass(identity)
+    _ record: SegmentScanner.ScannedRecord, _ path: String, _ notes: inout [RecoveryNote]
+  ) throws(LogError) {
+    let header = record.header
+    if header.kind == .append, replayStart.isAfter(header) {
+      needsFullReplay = !replay.skip(header)
     } else {
-      try take(found, path)
+      try replayRecord(record, path)
     }
-    if found.body == nil {
+    if record.body == nil {
       notes.append(
         .faultyRecord(
-          path: path, offset: identity.offset,
-          first: LogPosition(term: identity.term, index: identity.first),
-          last: LogPosition(term: identity.term, index: identity.last)))
-    } else if !found.headIsSound || !found.copyIsSound {
-      let offset = found.headIsSound ? identity.copyOffset : identity.offset
+          path: path, offset: header.offset,
+          first: LogPosition(term: header.term, index: header.first),
+          last: LogPosition(term: header.term, index: header.last)))
+    } else if !record.headIsValid || !record.copyIsValid {
+      let offset = record.headIsValid ? header.copyOffset : header.offset
       notes.append(.identityRestored(path: path, offset: offset))
     }
   }
 
-  private mutating func take(_ found: SegmentScanner.Found, _ path: String) throws(LogFault) {
-    let identity = found.identity
+  private mutating func replayRecord(_ record: SegmentScanner.ScannedRecord, _ path: String)
+    throws(LogError)
+  {
+    let header = record.header
     var entries: [Entry]?
     do {
-      entries = try found.body.map { body throws(DecodingFault) in
-        try RecordBody.unpack(body, as: identity)
+      entries = try record.body.map { body throws(BinaryDecodingError) in
+        try RecordBody.decode(body, as: header)
       }
     } catch {
       throw .damaged(
-        Damage(
-          path: path, offset: identity.offset, finding: "unsupported record: \(error)",
+        CorruptionReport(
+          path: path, offset: header.offset, finding: "unsupported record: \(error)",
           remedy: "run the Quoin version that wrote it"))
     }
     // When a record replaces entries that were skipped, those are needed after all.
-    isMisread = identity.kind == .append && replay.hasPassed(identity.first)
-    guard !isMisread, !replay.apply(identity, entries) else { return }
+    needsFullReplay = header.kind == .append && replay.hasSkipped(header.first)
+    guard !needsFullReplay, !replay.apply(header, entries) else { return }
     throw .damaged(
-      Damage(
-        path: path, offset: identity.offset,
+      CorruptionReport(
+        path: path, offset: header.offset,
         finding:
-          "entries start at index \(identity.first), but the preceding log ends at \(replay.last)"))
+          "entries start at index \(header.first), but the preceding log ends at \(replay.last)"))
   }
 
   // The last segment ends in zeros, in old records of a recycled file, or in a torn write.
-  private mutating func end(
+  private mutating func recoverTail(
     _ reader: SegmentReader, _ scanner: SegmentScanner, durable: Int,
     _ notes: inout [RecoveryNote]
-  ) throws(LogFault) {
+  ) throws(LogError) {
     if let proof = try scanner.evidenceOfDurability() {
-      throw Self.gap(
+      throw Self.gapError(
         scanner, "the record at byte \(proof) shows that the unreadable record had been synced")
     }
-    if try scanner.hasTraces() {
+    if try scanner.hasTornWrite() {
       notes.append(.tornTailCut(path: reader.path, offset: scanner.position))
     }
     try rewrite(reader, durable..<scanner.position)
     let sector = scanner.position / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize
     endIsUnreadable = reader.unreadable.contains(sector)
-    group = RecordGroup(
+    batch = RecordBatch(
       sequence: reader.header.sequence, start: scanner.position, chain: scanner.chain)
   }
 
-  // What was read may be in a cache only: after a failed sync the kernel treats pages as clean that
-  // never reached the disk. Writing the last group again makes it durable before anything relies on
-  // it, except for sectors that cannot be read.
-  private func rewrite(_ reader: SegmentReader, _ range: Range<Int>) throws(LogFault) {
+  // The data just read may exist only in the page cache: after a failed sync, the kernel marks
+  // pages clean that never reached the disk. Rewriting the last batch makes it durable before
+  // anything relies on it. Unreadable sectors are skipped.
+  private func rewrite(_ reader: SegmentReader, _ range: Range<Int>) throws(LogError) {
     guard !range.isEmpty else { return }
     do {
       var start = range.lowerBound
@@ -246,10 +249,10 @@ struct OpenedLog<Files: FileSystem> {
     }
   }
 
-  private static func gap(_ scanner: SegmentScanner, _ why: String) -> LogFault {
+  private static func gapError(_ scanner: SegmentScanner, _ reason: String) -> LogError {
     .damaged(
-      Damage(
+      CorruptionReport(
         path: scanner.path, offset: scanner.position,
-        finding: "unreadable record, although \(why)"))
+        finding: "unreadable record, although \(reason)"))
   }
 }

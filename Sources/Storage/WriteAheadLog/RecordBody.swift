@@ -2,34 +2,34 @@ internal import BinaryCodec
 internal import EntryFormat
 internal import RaftTypes
 
-/// The body of a record: its entries one after the other, compressed when that pays.
+/// The body of a record: concatenated entries, optionally LZ4-compressed.
 enum RecordBody {
   /// Bytes of an entry without payload.
-  static let smallestEntry = EntryFormat.headerSize
+  static let minEntrySize = EntryFormat.headerSize
 
-  /// The entries of a body whose checksum was right. They have their own memory, so the segment's
-  /// buffer can go. Bytes that do not decode were written so: the checksum was right, so this is no
-  /// damage.
-  static func unpack(
-    _ stored: Bytes, as identity: RecordIdentity
-  ) throws(DecodingFault) -> [Entry] {
+  /// Decodes the entries of a body whose checksum was verified. The entries do not retain the
+  /// segment's buffer. Because the checksum matched, a decoding error means an unsupported format,
+  /// not corruption.
+  static func decode(
+    _ stored: Bytes, as header: RecordHeader
+  ) throws(BinaryDecodingError) -> [Entry] {
     let raw: [UInt8]
-    switch identity.encoding {
+    switch header.encoding {
     case .raw: raw = Array(stored)
     case .lz4:
       do {
-        raw = try LZ4.decompressBlock(stored, length: identity.raw, limit: Limits.rawRecord)
+        raw = try LZ4.decompressBlock(stored, length: header.raw, limit: Limits.rawRecord)
       } catch {
         throw .inconsistent("record body does not decompress: \(error)")
       }
     }
     var reader = ByteReader(raw)
     var entries: [Entry] = []
-    entries.reserveCapacity(identity.count)
-    for index in identity.first.number...identity.last.number {
+    entries.reserveCapacity(header.count)
+    for index in header.first.number...header.last.number {
       let entry = try EntryFormat.read(from: &reader)
-      guard entry.term == identity.term, entry.index.number == index else {
-        throw .inconsistent("entry \(entry.position) in the record of \(identity.term)#\(index)")
+      guard entry.term == header.term, entry.index.number == index else {
+        throw .inconsistent("entry \(entry.position) in the record of \(header.term)#\(index)")
       }
       entries.append(entry)
     }

@@ -1,18 +1,18 @@
 public import RaftTypes
 
-/// What a directory holds, as `WriteAheadLog.open` found it.
+/// The state that `WriteAheadLog.open` recovered from a data directory.
 public struct Recovery: Equatable, Sendable {
   public let identity: DiskIdentity
-  /// The ballot of this disk incarnation.
-  public let ballot: Ballot
-  /// What the state machine starts from.
+  /// The Raft hard state (term and vote) of this disk incarnation.
+  public let ballot: HardState
+  /// The initial state for the state machine.
   public let state: RecoveredState
   /// Snapshots that are damaged and could be repaired from other nodes, newest first.
   public let damaged: [LogPosition]
-  /// The log without a gap. Begins at or below the entry after the snapshot (a tail below it is
-  /// kept for slow followers); empty when the snapshot, sound or lost, is all there is.
+  /// The contiguous log. It starts at or before the entry after the snapshot; earlier entries are
+  /// kept for slow followers. Empty if there is only a snapshot, whether valid or corrupt.
   public let slots: [LogSlot]
-  /// What recovery did or noticed, in the order of finding. Show it to the operator.
+  /// Repairs and warnings from recovery, in order, to be shown to the operator.
   public let notes: [RecoveryNote]
 
   /// The snapshot to start from; nil when the log reaches back to entry 1, or the state is lost.
@@ -26,7 +26,8 @@ public struct Recovery: Equatable, Sendable {
 
 /// Whether there is a state to apply the log to.
 public enum RecoveredState: Equatable, Sendable {
-  /// The state of the snapshot; without one the log reaches back to entry 1.
+  /// The state can be restored from the snapshot, or, if that is nil, by replaying the log from
+  /// entry 1.
   case sound(SnapshotFile?)
   /// The log begins after a snapshot that cannot be restored, and nothing older replaces it. The
   /// node can keep and acknowledge entries and vote, but apply nothing until it has a state again.
@@ -35,10 +36,10 @@ public enum RecoveredState: Equatable, Sendable {
 
 /// A snapshot on the disk that cannot be restored.
 public struct LostSnapshot: Hashable, Sendable {
-  /// What it covers, by its name. Everything up to there is committed: snapshots are taken of
-  /// nothing else.
+  /// The last position covered, from the file name. It is committed, because snapshots only contain
+  /// committed entries.
   public let position: LogPosition
-  /// What its header says, when either copy of that is sound.
+  /// The descriptor from the file header, or nil if neither header copy is valid.
   public let descriptor: SnapshotDescriptor?
   /// Whether its bytes can be repaired; false when the state itself was found wrong.
   public let isRepairable: Bool
@@ -50,22 +51,22 @@ public struct LostSnapshot: Hashable, Sendable {
   }
 }
 
-/// Something that recovery did or noticed.
+/// A repair made or a problem detected while opening the log.
 public enum RecoveryNote: Hashable, Sendable {
-  /// The log ended in a write that a crash interrupted; nobody was promised what it held.
+  /// A torn write at the end of the log was truncated. Its entries were never acknowledged.
   case tornTailCut(path: String, offset: Int)
-  /// A record's body rotted; its entries are kept as faulty slots until the leader fills them.
+  /// A record's body is corrupt. Its entries are marked faulty until the leader resends them.
   case faultyRecord(path: String, offset: Int, first: LogPosition, last: LogPosition)
-  /// One of a record's two identities rotted; the other one was used.
+  /// One of a record's two header copies is corrupt, so the other was used.
   case identityRestored(path: String, offset: Int)
-  /// One copy of a file of two copies was lost and written anew.
+  /// One of a file's two redundant copies was corrupt or stale and has been rewritten.
   case copyRewritten(path: String, copy: Int)
   /// One copy of a snapshot's header is lost and cannot be rewritten; the other one is used.
   case copyLost(path: String, copy: Int)
-  /// The ballot was lost, or taken back: the disk may have given votes that it does not remember.
-  /// It goes on as another disk, which has given none, with the same log.
+  /// The hard state was lost or discarded, so earlier votes are unknown. The node keeps its log and
+  /// continues with a new disk incarnation that has never voted.
   case incarnationRenewed(from: DiskIncarnation, to: DiskIncarnation)
-  /// A snapshot cannot be used.
+  /// A snapshot file is corrupt.
   case snapshotDamaged(path: String, offset: Int, finding: String)
   /// The newest snapshot is damaged; the one before it and the log replace it.
   case fellBack(to: LogPosition)
@@ -78,11 +79,11 @@ public enum RecoveryNote: Hashable, Sendable {
   case unfinishedRemoved(path: String)
   /// There is no room for the reserve file: writes are refused once the current segment is full.
   case reserveMissing
-  /// A sector could not be read; it counts as rotten.
+  /// A sector could not be read and is treated as corrupt.
   case unreadableSector(path: String, offset: Int)
 }
 
-/// A snapshot that stands on the disk under its final name.
+/// A completed snapshot file on disk.
 public struct SnapshotFile: Hashable, Sendable {
   public let descriptor: SnapshotDescriptor
   /// Relative to the data directory.

@@ -1,18 +1,18 @@
 internal import BinaryCodec
 internal import RaftTypes
 
-/// The first bytes of a segment: which log it belongs to and what it continues. Written in two
-/// sectors, before the file gets its final name.
+/// Identifies a segment's log and its predecessor. Written to two sectors before the file gets its
+/// final name.
 struct SegmentHeader: Equatable {
   let sequence: UInt64
   let disk: DiskIdentity
-  /// The size at which the file was made; a shorter file has lost its end.
+  /// The file size at creation. A shorter file has been truncated.
   let size: Int
-  /// The last entry before this segment's.
+  /// The position of the last entry before this segment.
   let base: LogPosition
   /// Checksum of the last record before this segment; 0 when there is none.
   let previous: UInt32
-  /// Everything before this segment is void: a snapshot of `base` took its place.
+  /// Whether a snapshot at `base` replaced the log, making all earlier segments obsolete.
   let isReset: Bool
 
   private static let magic: UInt32 = 0x4745_5351  // "QSEG"
@@ -34,9 +34,8 @@ struct SegmentHeader: Equatable {
     return writer.bytes
   }
 
-  /// The beginning of a segment: header, zeros, copy, zeros. Always whole sectors: to write a part
-  /// of one, the kernel must read the rest, and a recycled segment may have a sector that cannot be
-  /// read.
+  /// Encodes both header copies, each padded to a full sector. A partial write would make the
+  /// kernel read the sector first, which can fail in a recycled segment.
   func encodedTwice() -> [UInt8] {
     let header = encoded()
     let sector = header + [UInt8](repeating: 0, count: OnDiskFormat.sectorSize - header.count)
@@ -44,7 +43,7 @@ struct SegmentHeader: Equatable {
   }
 
   /// The header from either copy; nil when both are damaged.
-  static func decode(in bytes: [UInt8], path: String) throws(LogFault) -> SegmentHeader? {
+  static func decode(in bytes: [UInt8], path: String) throws(LogError) -> SegmentHeader? {
     for offset in [0, OnDiskFormat.segmentHeaderCopy] {
       let end = offset + OnDiskFormat.segmentHeaderSize
       guard end <= bytes.count else { continue }
@@ -53,7 +52,7 @@ struct SegmentHeader: Equatable {
     return nil
   }
 
-  private static func decode(_ block: Bytes, path: String) throws(LogFault) -> SegmentHeader? {
+  private static func decode(_ block: Bytes, path: String) throws(LogError) -> SegmentHeader? {
     guard ByteReader.littleEndian32(block.prefix(4)) == magic,
       ByteReader.littleEndian32(block.suffix(4)) == Checksum.crc32c(block.dropLast(4))
     else { return nil }
@@ -66,7 +65,9 @@ struct SegmentHeader: Equatable {
     return try? fields(from: &reader)
   }
 
-  private static func fields(from reader: inout ByteReader) throws(DecodingFault) -> SegmentHeader {
+  private static func fields(from reader: inout ByteReader) throws(BinaryDecodingError)
+    -> SegmentHeader
+  {
     let flags = try reader.readUInt16()
     let sequence = try reader.readUInt64()
     let disk = try DiskIdentity.read(from: &reader)

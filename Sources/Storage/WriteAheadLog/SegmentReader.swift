@@ -8,10 +8,11 @@ struct SegmentReader {
   /// Offsets of sectors that the disk could not read; `bytes` holds zeros there.
   let unreadable: [Int]
 
-  /// Reads header and size only; throws when they are damaged or not this disk's.
+  /// Reads only the segment header. Throws if it is corrupt, belongs to another disk, or the file
+  /// is truncated.
   static func header<Files: FileSystem>(
     _ files: Files, _ sequence: UInt64, _ identity: DiskIdentity
-  ) throws(LogFault) -> SegmentHeader {
+  ) throws(LogError) -> SegmentHeader {
     let path = OnDiskFormat.segmentPath(sequence)
     let length = OnDiskFormat.segmentHeaderCopy + OnDiskFormat.segmentHeaderSize
     let size: Int
@@ -21,25 +22,25 @@ struct SegmentReader {
       size = try file.size()
       (bytes, _) = try read(file, min(length, size))
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
     guard let header = try SegmentHeader.decode(in: bytes, path: path) else {
       throw .damaged(
-        Damage(path: path, offset: 0, finding: "both copies of the header are corrupt"))
+        CorruptionReport(path: path, offset: 0, finding: "both copies of the header are corrupt"))
     }
     guard header.disk.isSameDisk(as: identity) else {
       throw .foreign(path: path, found: "\(header.disk)", expected: "\(identity)")
     }
     guard header.sequence == sequence else {
       throw .damaged(
-        Damage(
+        CorruptionReport(
           path: path, offset: 0,
           finding: "the file name does not match its header, which says segment \(header.sequence)")
       )
     }
     guard size >= header.size else {
       throw .damaged(
-        Damage(
+        CorruptionReport(
           path: path, offset: size,
           finding: "the file is truncated by \(header.size - size) bytes"))
     }
@@ -48,7 +49,7 @@ struct SegmentReader {
 
   init<Files: FileSystem>(
     _ files: Files, _ header: SegmentHeader
-  ) throws(LogFault) {
+  ) throws(LogError) {
     var buffer: [UInt8] = []
     try self.init(files, header, reusing: &buffer)
   }
@@ -56,7 +57,7 @@ struct SegmentReader {
   /// - Parameter buffer: memory of a segment that was read before, to be reused; empty afterwards.
   init<Files: FileSystem>(
     _ files: Files, _ header: SegmentHeader, reusing buffer: inout [UInt8]
-  ) throws(LogFault) {
+  ) throws(LogError) {
     path = OnDiskFormat.segmentPath(header.sequence)
     self.header = header
     var memory: [UInt8] = []
@@ -65,7 +66,7 @@ struct SegmentReader {
       let file = try files.open(path)
       (bytes, unreadable) = try Self.read(file, header.size, into: consume memory)
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
@@ -74,7 +75,7 @@ struct SegmentReader {
   /// - Returns: the bytes, with zeros for sectors that cannot be read, and the offsets of those.
   static func read(
     _ file: some StoredFile, _ count: Int, at start: Int = 0, into memory: consuming [UInt8] = []
-  ) throws(FileFault) -> ([UInt8], [Int]) {
+  ) throws(FileSystemError) -> ([UInt8], [Int]) {
     if (try? file.read(count, at: start, into: &memory)) != nil, memory.count == count {
       return (memory, [])
     }

@@ -2,26 +2,26 @@ internal import BinaryCodec
 
 /// Finds the records in the bytes of one segment, which may be damaged anywhere.
 struct SegmentScanner {
-  /// A record with at least one intact identity.
-  struct Found: Equatable {
-    let identity: RecordIdentity
+  /// A record with at least one intact header copy.
+  struct ScannedRecord: Equatable {
+    let header: RecordHeader
     /// The body as stored; nil when its checksum is wrong.
     let body: Bytes?
-    let headIsSound: Bool
-    let copyIsSound: Bool
+    let headIsValid: Bool
+    let copyIsValid: Bool
   }
 
-  /// The segment's from `origin` on.
+  /// The segment's bytes, starting at file offset `origin`.
   private let bytes: [UInt8]
   private let origin: Int
   let sequence: UInt64
   let path: String
-  /// Where the next record has its head.
+  /// The offset of the next record.
   private(set) var position = OnDiskFormat.firstRecord
   /// Checksum of the record before `position`.
   private(set) var chain: UInt32
 
-  /// - Parameter previous: the checksum that the segment's header continues.
+  /// - Parameter previous: the checksum of the previous segment's last record.
   init(bytes: [UInt8], sequence: UInt64, previous: UInt32, path: String) {
     self.bytes = bytes
     origin = 0
@@ -30,8 +30,8 @@ struct SegmentScanner {
     chain = previous
   }
 
-  /// Starts at the record whose head is at `position`, after one with the checksum `chain`. The
-  /// bytes begin there.
+  /// Resumes scanning at file offset `position`, where `bytes` begins. `chain` is the checksum of
+  /// the preceding record.
   init(bytes: [UInt8], from position: Int, chain: UInt32, sequence: UInt64, path: String) {
     self.bytes = bytes
     origin = position
@@ -43,36 +43,36 @@ struct SegmentScanner {
 
   private var end: Int { origin + bytes.count }
 
-  /// The next record, or nil where no identity continues the chain.
-  mutating func next() throws(LogFault) -> Found? {
-    guard let found = try record(at: position) else { return nil }
-    position = found.identity.end
-    chain = found.identity.checksum
-    return found
+  /// The next record, or nil if no header continues the checksum chain.
+  mutating func next() throws(LogError) -> ScannedRecord? {
+    guard let scanned = try record(at: position) else { return nil }
+    position = scanned.header.end
+    chain = scanned.header.checksum
+    return scanned
   }
 
-  /// The offset of an intact identity behind `position` which says that `position` was durable when
-  /// it was written. Then the gap at `position` is damage and no tear.
-  func evidenceOfDurability() throws(LogFault) -> Int? {
-    try firstIdentity { $0.durable > position }
+  /// The offset of a later intact header which proves that the data at `position` was synced. If
+  /// there is one, the gap at `position` is corruption rather than a torn write.
+  func evidenceOfDurability() throws(LogError) -> Int? {
+    try firstHeaderOffset { $0.durable > position }
   }
 
-  /// Whether records of this segment follow after `position`: then a write was torn here.
-  func hasTraces() throws(LogFault) -> Bool {
-    try firstIdentity { _ in true } != nil
+  /// Whether record headers of this segment exist beyond `position`, which indicates a torn write.
+  func hasTornWrite() throws(LogError) -> Bool {
+    try firstHeaderOffset { _ in true } != nil
   }
 
-  private func firstIdentity(
-    where condition: (RecordIdentity) -> Bool
-  ) throws(LogFault) -> Int? {
+  private func firstHeaderOffset(
+    where condition: (RecordHeader) -> Bool
+  ) throws(LogError) -> Int? {
     let first = position / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize
     for sector in stride(from: first, to: end, by: OnDiskFormat.sectorSize) {
-      let places: [(RecordIdentity.Place, Int)] = [
-        (.copy, sector), (.head, sector + OnDiskFormat.identitySize),
+      let candidates: [(RecordHeader.Placement, Int)] = [
+        (.copy, sector), (.head, sector + OnDiskFormat.recordHeaderSize),
         (.head, sector + OnDiskFormat.segmentHeaderSize),
       ]
-      for (place, offset) in places where offset >= position {
-        if let identity = try decode(place, at: offset), condition(identity) {
+      for (placement, offset) in candidates where offset >= position {
+        if let header = try decode(placement, at: offset), condition(header) {
           return offset
         }
       }
@@ -80,65 +80,66 @@ struct SegmentScanner {
     return nil
   }
 
-  private func record(at head: Int) throws(LogFault) -> Found? {
-    let first = try decode(.head, at: head).flatMap { continues($0, head) ? $0 : nil }
+  private func record(at head: Int) throws(LogError) -> ScannedRecord? {
+    let first = try decode(.head, at: head).flatMap { continuesChain($0, head) ? $0 : nil }
     let second =
       if let first { try copy(of: head, at: first.copyOffset) } else { try searchCopy(of: head) }
-    guard let identity = first ?? second else { return nil }
-    // Both are intact and differ: a group that failed on a full disk was written again at the same
-    // place, and that write was torn. The checksum says to which of them the body belongs.
+    guard let header = first ?? second else { return nil }
+    // Both headers are intact but differ: a batch that failed on a full disk was rewritten at the
+    // same offset, and that write was torn. The checksum determines which header matches the body.
     if let first, let second, first != second {
-      if let body = soundBody(second) {
-        return Found(identity: second, body: body, headIsSound: false, copyIsSound: true)
+      if let body = verifiedBody(second) {
+        return ScannedRecord(header: second, body: body, headIsValid: false, copyIsValid: true)
       }
-      return Found(
-        identity: first, body: soundBody(first), headIsSound: true, copyIsSound: false)
+      return ScannedRecord(
+        header: first, body: verifiedBody(first), headIsValid: true, copyIsValid: false)
     }
-    return Found(
-      identity: identity, body: soundBody(identity), headIsSound: first != nil,
-      copyIsSound: second != nil)
+    return ScannedRecord(
+      header: header, body: verifiedBody(header), headIsValid: first != nil,
+      copyIsValid: second != nil)
   }
 
-  private func soundBody(_ identity: RecordIdentity) -> Bytes? {
-    let start = identity.offset + OnDiskFormat.identitySize - origin
-    let body = bytes[start..<start + identity.stored]
-    let checksum = body.withUnsafeBytes { identity.checksum(over: $0) }
-    return checksum == identity.checksum ? body : nil
+  private func verifiedBody(_ header: RecordHeader) -> Bytes? {
+    let start = header.offset + OnDiskFormat.recordHeaderSize - origin
+    let body = bytes[start..<start + header.stored]
+    let checksum = body.withUnsafeBytes { header.checksum(over: $0) }
+    return checksum == header.checksum ? body : nil
   }
 
-  private func continues(_ identity: RecordIdentity, _ head: Int) -> Bool {
-    identity.offset == head && identity.previous == chain && identity.end <= end
+  private func continuesChain(_ header: RecordHeader, _ head: Int) -> Bool {
+    header.offset == head && header.previous == chain && header.end <= end
   }
 
-  private func copy(of head: Int, at offset: Int) throws(LogFault) -> RecordIdentity? {
-    guard let identity = try decode(.copy, at: offset), continues(identity, head),
-      identity.copyOffset == offset
+  private func copy(of head: Int, at offset: Int) throws(LogError) -> RecordHeader? {
+    guard let header = try decode(.copy, at: offset), continuesChain(header, head),
+      header.copyOffset == offset
     else { return nil }
-    return identity
+    return header
   }
 
-  // Without the head the length is unknown. A copy is at a sector boundary and names its head and
-  // the checksum before it, which no client that chose the body's bytes can know.
-  private func searchCopy(of head: Int) throws(LogFault) -> RecordIdentity? {
+  // Without the primary header the body length is unknown, so every sector boundary is tried. A
+  // client cannot forge a copy inside a value: it must contain the record's offset and the previous
+  // checksum.
+  private func searchCopy(of head: Int) throws(LogError) -> RecordHeader? {
     let first = OnDiskFormat.copyOffset(head: head, stored: 0)
     let last = min(
       end, OnDiskFormat.copyOffset(head: head, stored: Limits.rawRecord) + 1)
     for offset in stride(from: first, to: last, by: OnDiskFormat.sectorSize) {
-      if let identity = try copy(of: head, at: offset) { return identity }
+      if let header = try copy(of: head, at: offset) { return header }
     }
     return nil
   }
 
   private func decode(
-    _ place: RecordIdentity.Place, at offset: Int
-  ) throws(LogFault) -> RecordIdentity? {
+    _ placement: RecordHeader.Placement, at offset: Int
+  ) throws(LogError) -> RecordHeader? {
     do {
-      let identity = try RecordIdentity.decode(place, in: bytes, at: offset - origin)
-      return identity?.sequence == sequence ? identity : nil
+      let header = try RecordHeader.decode(placement, in: bytes, at: offset - origin)
+      return header?.sequence == sequence ? header : nil
     } catch {
       guard case .unknown("record version", let version) = error else {
         throw .damaged(
-          Damage(path: path, offset: offset, finding: "malformed record: \(error)"))
+          CorruptionReport(path: path, offset: offset, finding: "malformed record: \(error)"))
       }
       throw .unsupportedVersion(
         path: path, found: Int(clamping: version), supported: OnDiskFormat.version)

@@ -1,18 +1,17 @@
 internal import BinaryCodec
 internal import RaftTypes
 
-/// The bytes of a snapshot file.
+/// The snapshot file format.
 ///
-/// ```
-/// header:  magic u32 | version u16 | zero u16 | length u32 | descriptor | crc u32
-/// chunk:   raw length u32 | stored length u32 | crc u32 | LZ4 frame
-/// trailer: 0 u32 | chunks u64 | raw bytes u64 | crc of all raw bytes u32 | crc u32
-/// tail:    zeros up to the next sector, then the header once more, where the file ends
-/// ```
-/// Each crc continues from the one before it, so that chunks cannot be lost, doubled or exchanged;
-/// the last one thereby covers the file. Raw bytes are cut into chunks of `Limits.snapshotChunk`,
-/// however they were handed in: equal states give equal files. The header is in the file twice,
-/// because it names the members: a node that lost its state needs to know whom to ask.
+///     header:  magic u32 | version u16 | zero u16 | length u32 | descriptor | crc u32
+///     chunk:   raw length u32 | stored length u32 | crc u32 | LZ4 frame
+///     trailer: 0 u32 | chunks u64 | raw bytes u64 | crc of all raw bytes u32 | crc u32
+///     tail:    zeros up to the next sector, then a copy of the header
+///
+/// Each CRC is seeded with the previous one, so missing, duplicated or reordered chunks are
+/// detected and the last CRC covers the file. Data is always split into chunks of
+/// `Limits.snapshotChunk` bytes, so equal states produce identical files. The header is stored
+/// twice because it holds the membership, which a node that lost its state needs to find its peers.
 enum SnapshotFormat {
   static let magic: UInt32 = 0x504e_5351  // "QSNP"
   static let headerPrefix = 12
@@ -34,11 +33,11 @@ enum SnapshotFormat {
     return writer.bytes
   }
 
-  /// - Parameter effort: how hard LZ4 tries; the content is the same.
+  /// Compresses and frames one chunk, chaining its checksum from `previous`.
   static func chunk(
-    _ raw: Bytes, previous: UInt32, effort: LZ4.Effort = .full
+    _ raw: Bytes, previous: UInt32, level: LZ4.CompressionLevel = .full
   ) -> (bytes: [UInt8], checksum: UInt32) {
-    let frame = LZ4.compressFrame(raw, effort)
+    let frame = LZ4.compressFrame(raw, level)
     var writer = ByteWriter(capacity: chunkPrefix + frame.count)
     writer.write(UInt32(raw.count))
     writer.write(UInt32(frame.count))
@@ -59,17 +58,17 @@ enum SnapshotFormat {
     return writer.bytes
   }
 
-  /// What follows a trailer that ends at `end`.
+  /// The padding and header copy that follow a trailer ending at offset `end`.
   static func tail(after end: Int, header: [UInt8]) -> [UInt8] {
     [UInt8](repeating: 0, count: OnDiskFormat.sectorBoundary(from: end) - end) + header
   }
 
-  /// Writes again, durably, what follows a trailer that ends at `end`. The old bytes are cut off
-  /// first, because an unreadable sector cannot be written in part. So the header at the file's
-  /// beginning must be durable before.
+  /// Durably rewrites the padding and header copy after offset `end`. The file is truncated first,
+  /// because an unreadable sector cannot be partially overwritten, so the primary header must
+  /// already be durable.
   static func writeTail(
     header: [UInt8], after end: Int, to file: some StoredFile
-  ) throws(FileFault) {
+  ) throws(FileSystemError) {
     try file.truncate(to: end)
     try file.write(tail(after: end, header: header)[...], at: end)
     try file.sync()
@@ -89,48 +88,48 @@ enum SnapshotFormat {
   static func receivingIndex(name: String) -> LogIndex? {
     let parts = name.split(separator: "-", omittingEmptySubsequences: false)
     guard parts.count == 4, name.hasPrefix(receivingPrefix) else { return nil }
-    return OnDiskFormat.plainNumber(parts[1]).map(LogIndex.init)
+    return OnDiskFormat.canonicalNumber(parts[1]).map(LogIndex.init)
   }
 
-  /// The name of a snapshot that was finished.
-  struct Name: Equatable {
+  /// The parsed file name of a completed snapshot.
+  struct FileName: Equatable {
     let position: LogPosition
-    /// Its state was found to be wrong, though its bytes may be sound. Only its name and header are
-    /// used; it is never restored.
-    let isCondemned: Bool
+    /// Whether the snapshot's state was found to be incorrect, even if its checksums match. Only
+    /// the name and header of such a file are used; it is never restored.
+    let isQuarantined: Bool
 
     var path: String {
-      isCondemned ? SnapshotFormat.condemnedPath(position) : SnapshotFormat.path(position)
+      isQuarantined ? SnapshotFormat.quarantinedPath(position) : SnapshotFormat.path(position)
     }
 
     init?(_ name: String) {
       let parts = name.split(separator: "-", omittingEmptySubsequences: false)
       guard parts.count == 3, ["snapshot", "condemned"].contains(parts[0]),
-        let index = OnDiskFormat.plainNumber(parts[1]),
-        let term = OnDiskFormat.plainNumber(parts[2])
+        let index = OnDiskFormat.canonicalNumber(parts[1]),
+        let term = OnDiskFormat.canonicalNumber(parts[2])
       else { return nil }
       position = LogPosition(term: Term(term), index: LogIndex(index))
-      isCondemned = parts[0] == "condemned"
+      isQuarantined = parts[0] == "condemned"
     }
   }
 
-  static func condemnedPath(_ position: LogPosition) -> String {
+  static func quarantinedPath(_ position: LogPosition) -> String {
     "snapshots/condemned-\(position.index.number)-\(position.term.number)"
   }
 
   /// The position in the name of a finished snapshot that may be restored.
   static func position(name: String) -> LogPosition? {
-    Name(name).flatMap { $0.isCondemned ? nil : $0.position }
+    FileName(name).flatMap { $0.isQuarantined ? nil : $0.position }
   }
 }
 
-/// What a snapshot's trailer says about the whole.
+/// The totals stored in a snapshot's trailer.
 struct SnapshotTotals: Equatable {
   var chunks: UInt64 = 0
   var rawBytes: UInt64 = 0
   var rawChecksum: UInt32 = 0
 
-  mutating func count(_ raw: Bytes) {
+  mutating func add(_ raw: Bytes) {
     chunks += 1
     rawBytes += UInt64(raw.count)
     rawChecksum = Checksum.crc32c(raw, seed: rawChecksum)

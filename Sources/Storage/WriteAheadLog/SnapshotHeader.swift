@@ -3,12 +3,12 @@ internal import RaftTypes
 
 /// Finds the header of a snapshot file, at its beginning or at its end.
 enum SnapshotHeader {
-  /// The descriptor, and the header's bytes. Throws what is wrong with the first copy when the
-  /// second is lost too.
+  /// Returns the descriptor and the raw header. If both copies are invalid, throws the error for
+  /// the first.
   static func find(
     in file: some StoredFile, size: Int, path: String
-  ) throws(LogFault) -> (SnapshotDescriptor, [UInt8]) {
-    do throws(LogFault) {
+  ) throws(LogError) -> (SnapshotDescriptor, [UInt8]) {
+    do throws(LogError) {
       return try read(file, at: 0, path)
     } catch {
       guard let copy = findTail(in: file, size: size, path: path) else { throw error }
@@ -16,7 +16,8 @@ enum SnapshotHeader {
     }
   }
 
-  /// The descriptor and the bytes of a header that begins `bytes`; nil when none does.
+  /// Parses a header at the start of `bytes`. Returns its descriptor and raw bytes, or nil if it is
+  /// invalid.
   static func parse(_ bytes: Bytes) -> (SnapshotDescriptor, [UInt8])? {
     guard let length = try? descriptorLength(Array(bytes.prefix(SnapshotFormat.headerPrefix)), "")
     else { return nil }
@@ -25,7 +26,8 @@ enum SnapshotHeader {
     return try? decode(Array(header), "")
   }
 
-  // The copy begins at a sector boundary and ends the file, where no client's value can be.
+  // The copy must start at a sector boundary and end the file, so client data cannot be mistaken
+  // for it.
   private static func findTail(
     in file: some StoredFile, size: Int, path: String
   ) -> (SnapshotDescriptor, [UInt8])? {
@@ -42,7 +44,7 @@ enum SnapshotHeader {
 
   private static func read(
     _ file: some StoredFile, at offset: Int, _ path: String
-  ) throws(LogFault) -> (SnapshotDescriptor, [UInt8]) {
+  ) throws(LogError) -> (SnapshotDescriptor, [UInt8]) {
     let prefix = try bytes(file, SnapshotFormat.headerPrefix, at: offset, path)
     let length = try descriptorLength(prefix, path)
     return try decode(
@@ -51,10 +53,10 @@ enum SnapshotHeader {
 
   private static func decode(
     _ header: [UInt8], _ path: String
-  ) throws(LogFault) -> (SnapshotDescriptor, [UInt8]) {
+  ) throws(LogError) -> (SnapshotDescriptor, [UInt8]) {
     let checked = header.dropLast(4)
     guard ByteReader.littleEndian32(header.suffix(4)) == Checksum.crc32c(checked) else {
-      throw damaged(path, 0, "header checksum mismatch")
+      throw corruptionError(path, 0, "header checksum mismatch")
     }
     // Checked after the checksum: a damaged version field is damage, not another version.
     let version = Int(checked[4]) | Int(checked[5]) << 8
@@ -67,22 +69,22 @@ enum SnapshotHeader {
       try reader.finish()
       return (descriptor, header)
     } catch {
-      throw damaged(path, SnapshotFormat.headerPrefix, "descriptor: \(error)")
+      throw corruptionError(path, SnapshotFormat.headerPrefix, "descriptor: \(error)")
     }
   }
 
   private static func descriptorLength(
     _ prefix: [UInt8], _ path: String
-  ) throws(LogFault) -> Int {
+  ) throws(LogError) -> Int {
     var reader = ByteReader(prefix)
     guard let magic = try? reader.readUInt32(), magic == SnapshotFormat.magic else {
-      throw damaged(path, 0, "no snapshot begins here")
+      throw corruptionError(path, 0, "no snapshot begins here")
     }
     guard (try? reader.readUInt16()) != nil, let zero = try? reader.readUInt16(),
       let length = try? reader.readUInt32()
-    else { throw damaged(path, 0, "the file is truncated within its header") }
+    else { throw corruptionError(path, 0, "the file is truncated within its header") }
     guard zero == 0, length <= UInt32(Limits.snapshotHeader) else {
-      throw damaged(
+      throw corruptionError(
         path, 0, "the header's length is out of bounds, or its reserved field is not zero")
     }
     return Int(length)
@@ -90,20 +92,21 @@ enum SnapshotHeader {
 
   private static func bytes(
     _ file: some StoredFile, _ count: Int, at offset: Int, _ path: String
-  ) throws(LogFault) -> [UInt8] {
+  ) throws(LogError) -> [UInt8] {
     let bytes: [UInt8]
     do {
       bytes = try file.read(count, at: offset)
     } catch {
-      throw damaged(path, offset, "cannot be read: \(error)")
+      throw corruptionError(path, offset, "cannot be read: \(error)")
     }
     guard bytes.count == count else {
-      throw damaged(path, offset + bytes.count, "the file is truncated")
+      throw corruptionError(path, offset + bytes.count, "the file is truncated")
     }
     return bytes
   }
 
-  private static func damaged(_ path: String, _ offset: Int, _ finding: String) -> LogFault {
-    .damaged(Damage(path: path, offset: offset, finding: finding))
+  private static func corruptionError(_ path: String, _ offset: Int, _ finding: String) -> LogError
+  {
+    .damaged(CorruptionReport(path: path, offset: offset, finding: finding))
   }
 }

@@ -1,19 +1,18 @@
 internal import BinaryCodec
 public import RaftTypes
 
-/// Reads one snapshot file: its raw chunks, to restore a state, or the file's own bytes, to stream
-/// it to a follower. Every byte is checked before it is handed out; `verify` checks the whole
-/// beforehand.
+/// Reads a snapshot file, either as verified, decompressed chunks for restoring state or as file
+/// bytes for streaming to a follower. `verify` checks the entire file up front.
 public struct SnapshotReader<Files: FileSystem> {
   private let file: Files.File
   /// Relative to the data directory.
   public let path: String
-  /// What the snapshot is of.
+  /// The snapshot's cluster, log position and membership.
   public let descriptor: SnapshotDescriptor
-  /// Length of the file in bytes, without what etcd's Snapshot call appends.
+  /// The file length in bytes, excluding the padding and digest that etcd's Snapshot RPC appends.
   public let size: Int
   private let header: [UInt8]
-  private let body: Int
+  private let bodyOffset: Int
   private let seed: UInt32
   private var offset: Int
   private var checksum: UInt32
@@ -21,27 +20,26 @@ public struct SnapshotReader<Files: FileSystem> {
   private var isFinished = false
 
   /// Opens the finished snapshot of `position`. Throws like `init(_:path:)`.
-  public init(_ files: Files, snapshot position: LogPosition) throws(LogFault) {
+  public init(_ files: Files, snapshot position: LogPosition) throws(LogError) {
     try self.init(files, path: SnapshotFormat.path(position))
   }
 
-  /// Opens the file and reads its header, in either of its places. Throws `.damaged`, naming the
-  /// offset, when both are damaged.
-  public init(_ files: Files, path: String) throws(LogFault) {
+  /// Opens the file and reads either copy of its header. Throws `.damaged` if both are corrupt.
+  public init(_ files: Files, path: String) throws(LogError) {
     let length: Int
     do {
       file = try files.open(path)
       length = try file.size()
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
     self.path = path
     let (found, bytes) = try SnapshotHeader.find(in: file, size: length, path: path)
     size = Self.unpaddedSize(of: file, length: length, header: bytes)
     header = bytes
     descriptor = found
-    body = header.count
-    offset = body
+    bodyOffset = header.count
+    offset = bodyOffset
     seed = Checksum.crc32c(header)
     checksum = seed
   }
@@ -56,9 +54,9 @@ public struct SnapshotReader<Files: FileSystem> {
     return start + header.count
   }
 
-  /// The next chunk of raw bytes, nil after the last one. Throws `.damaged` with the offset of what
-  /// is wrong, also at the end when the totals do not agree.
-  public mutating func next() throws(LogFault) -> [UInt8]? {
+  /// Returns the next decompressed chunk, or nil after the last. Throws `.damaged` with the offset
+  /// of a corrupt chunk, or of a trailer whose totals do not match.
+  public mutating func next() throws(LogError) -> [UInt8]? {
     guard !isFinished else { return nil }
     let prefix = try Self.read(file, path, SnapshotFormat.chunkPrefix, at: offset)
     guard ByteReader.littleEndian32(prefix[..<4]) != 0 else {
@@ -70,72 +68,73 @@ public struct SnapshotReader<Files: FileSystem> {
     do {
       raw = try LZ4.decompressFrame(frame[...], limit: Limits.snapshotChunk)
     } catch {
-      throw Self.damaged(path, offset, "chunk does not decompress: \(error)")
+      throw Self.corruptionError(path, offset, "chunk does not decompress: \(error)")
     }
     guard raw.count == length else {
-      throw Self.damaged(path, offset, "chunk has \(raw.count) raw bytes instead of \(length)")
+      throw Self.corruptionError(
+        path, offset, "chunk has \(raw.count) raw bytes instead of \(length)")
     }
-    totals.count(raw[...])
+    totals.add(raw[...])
     offset += SnapshotFormat.chunkPrefix + frame.count
     return raw
   }
 
   /// Reads the whole file once and throws `.damaged` if any byte of it is wrong.
-  public func verify() throws(LogFault) {
-    if let lost = try lostCopy() {
-      throw Self.damaged(path, lost, "one of the two header copies is corrupt")
+  public func verify() throws(LogError) {
+    if let corruptOffset = try findCorruptHeaderCopy() {
+      throw Self.corruptionError(path, corruptOffset, "one of the two header copies is corrupt")
     }
   }
 
-  /// Whether both copies of the header are sound, once `next` has reached the end.
-  public func hasBothHeaders() throws(LogFault) -> Bool {
+  /// Whether both header copies are intact. Call only after `next` has returned nil.
+  public func hasBothHeaders() throws(LogError) -> Bool {
     precondition(isFinished, "SnapshotReader: \(path) was not read to its end")
-    return try lostHeader(offset + SnapshotFormat.trailerSize) == nil
+    return try corruptHeaderOffset(offset + SnapshotFormat.trailerSize) == nil
   }
 
   /// Whether the file ends with the second copy of its header, which a truncated file does not.
-  package func endsWithHeader() throws(LogFault) -> Bool {
+  package func endsWithHeader() throws(LogError) -> Bool {
     guard size >= 2 * header.count else { return false }
     return try fileBytes(header.count, at: size - header.count) == header
   }
 
-  /// Reads the whole state and throws `.damaged` if it could not be restored. Returns the offset of
-  /// a lost copy of the header.
-  func lostCopy() throws(LogFault) -> Int? { try lostHeader(try stateEnd()) }
+  /// Verifies all chunks, throwing `.damaged` on corruption. Returns the offset of a corrupt header
+  /// copy, if any.
+  func findCorruptHeaderCopy() throws(LogError) -> Int? { try corruptHeaderOffset(try stateEnd()) }
 
-  /// Hands the state to `restore`, reads what that did not read, and rewrites a lost copy of the
-  /// header. Throws `.damaged` if any byte of the state is wrong.
-  /// - Returns: which copy was lost, 0 or 1, and whether it could be rewritten. A sound state is
-  ///   not refused when the copy cannot be written.
-  mutating func settle(
-    restoring restore: (inout SnapshotReader) throws(LogFault) -> Void = { _ in }
-  ) throws(LogFault) -> (copy: Int, isWritten: Bool)? {
+  /// Calls `restore`, verifies any chunks it left unread, and rewrites a corrupt header copy.
+  /// Throws `.damaged` if the state is corrupt.
+  /// - Returns: the corrupt copy (0 or 1), if any, and whether it was rewritten. Failing to rewrite
+  ///   it is not an error.
+  mutating func verifyAndRepair(
+    restoring restore: (inout SnapshotReader) throws(LogError) -> Void = { _ in }
+  ) throws(LogError) -> (copy: Int, isWritten: Bool)? {
     try restore(&self)
     while try next() != nil {}
     let end = offset + SnapshotFormat.trailerSize
-    guard let lost = try lostHeader(end) else { return nil }
+    guard let corruptOffset = try corruptHeaderOffset(end) else { return nil }
     do {
-      if lost == 0 {
+      if corruptOffset == 0 {
         try file.write(header[...], at: 0)
         try file.sync()
       } else {
         try SnapshotFormat.writeTail(header: header, after: end, to: file)
       }
-      return (lost == 0 ? 0 : 1, true)
+      return (corruptOffset == 0 ? 0 : 1, true)
     } catch {
-      return (lost == 0 ? 0 : 1, false)
+      return (corruptOffset == 0 ? 0 : 1, false)
     }
   }
 
   /// The file's length as it is now.
-  func currentSize() throws(LogFault) -> Int {
-    do { return try file.size() } catch { throw LogFault(error) }
+  func currentSize() throws(LogError) -> Int {
+    do { return try file.size() } catch { throw LogError(error) }
   }
 
-  // Where the trailer ends, after everything before it was checked.
-  private func stateEnd() throws(LogFault) -> Int {
+  // Verifies all chunks and returns the end offset of the trailer.
+  private func stateEnd() throws(LogError) -> Int {
     var reader = self
-    reader.offset = body
+    reader.offset = bodyOffset
     reader.checksum = seed
     reader.totals = SnapshotTotals()
     reader.isFinished = false
@@ -143,93 +142,95 @@ public struct SnapshotReader<Files: FileSystem> {
     return reader.offset + SnapshotFormat.trailerSize
   }
 
-  private func lostHeader(_ end: Int) throws(LogFault) -> Int? {
+  private func corruptHeaderOffset(_ end: Int) throws(LogError) -> Int? {
     do {
       if try file.read(header.count, at: 0) != header { return 0 }
     } catch {
       return 0
     }
     let tail = SnapshotFormat.tail(after: end, header: header)
-    let isWhole = size == end + tail.count && (try? file.read(tail.count, at: end)) == tail
-    return isWhole ? nil : end
+    let isIntact = size == end + tail.count && (try? file.read(tail.count, at: end)) == tail
+    return isIntact ? nil : end
   }
 
-  /// The file's own bytes from `offset` on, at most `count`, empty at its end: for streaming. The
-  /// receiver verifies the whole.
-  public func fileBytes(_ count: Int, at offset: Int) throws(LogFault) -> [UInt8] {
+  /// Reads up to `count` unverified file bytes for streaming; empty at the end of the file. The
+  /// receiver verifies the complete file.
+  public func fileBytes(_ count: Int, at offset: Int) throws(LogError) -> [UInt8] {
     precondition(offset >= 0 && offset <= size, "byte \(offset) of \(size) of \(path)")
     do {
       return try file.read(min(count, size - offset), at: offset)
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
-  /// Like `fileBytes`, but checks everything up to their end before it returns them, and throws
-  /// `.damaged` when the file is not worth sending. It reads the file once, from its beginning, as
-  /// far as it is asked for.
-  public mutating func soundBytes(_ count: Int, at offset: Int) throws(LogFault) -> [UInt8] {
+  /// Like `fileBytes`, but first verifies the file through the requested range and throws
+  /// `.damaged` if it is corrupt. Verification is incremental across calls.
+  public mutating func soundBytes(_ count: Int, at offset: Int) throws(LogError) -> [UInt8] {
     while !isFinished, self.offset < offset + count, try next() != nil {}
     return try fileBytes(count, at: offset)
   }
 
-  /// Marks the finished snapshots of `index` and later ones as condemned: their state was found to
-  /// be wrong. Recovery falls back to an earlier one and the log, or finds the state lost.
-  public static func condemn(_ files: Files, from index: LogIndex) throws(LogFault) {
+  /// Quarantines the snapshots at or after `index` because their state was found to be incorrect.
+  /// Recovery then uses an earlier snapshot and the log, or reports the state as lost.
+  public static func condemn(_ files: Files, from index: LogIndex) throws(LogError) {
     do {
       for name in try files.list(OnDiskFormat.snapshotDirectory) {
         guard let position = SnapshotFormat.position(name: name), position.index >= index else {
           continue
         }
         try files.rename(
-          SnapshotFormat.path(position), to: SnapshotFormat.condemnedPath(position))
+          SnapshotFormat.path(position), to: SnapshotFormat.quarantinedPath(position))
       }
       try files.syncDirectory(OnDiskFormat.snapshotDirectory)
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
   private mutating func readChunk(
     _ prefix: [UInt8]
-  ) throws(LogFault) -> (length: Int, frame: [UInt8]) {
+  ) throws(LogError) -> (length: Int, frame: [UInt8]) {
     guard let raw = ByteReader.littleEndian32(prefix[..<4]),
       let stored = ByteReader.littleEndian32(prefix[4..<8]),
       let claimed = ByteReader.littleEndian32(prefix[8...]),
       raw <= UInt32(Limits.snapshotChunk), stored <= UInt32(SnapshotFormat.storedLimit)
-    else { throw Self.damaged(path, offset, "chunk lengths are out of bounds") }
+    else { throw Self.corruptionError(path, offset, "chunk lengths are out of bounds") }
     let start = offset + SnapshotFormat.chunkPrefix
     let frame = try Self.read(file, path, Int(stored), at: start)
     let sum = Checksum.crc32c(frame, seed: Checksum.crc32c(prefix[..<8], seed: checksum))
-    guard sum == claimed else { throw Self.damaged(path, offset, "chunk checksum mismatch") }
+    guard sum == claimed else {
+      throw Self.corruptionError(path, offset, "chunk checksum mismatch")
+    }
     checksum = sum
     return (Int(raw), frame)
   }
 
-  private mutating func readTrailer() throws(LogFault) {
+  private mutating func readTrailer() throws(LogError) {
     let trailer = try Self.read(file, path, SnapshotFormat.trailerSize, at: offset)
     guard trailer == SnapshotFormat.trailer(totals, previous: checksum) else {
-      throw Self.damaged(path, offset, "the trailer does not match the chunks")
+      throw Self.corruptionError(path, offset, "the trailer does not match the chunks")
     }
     isFinished = true
   }
 
   private static func read(
     _ file: Files.File, _ path: String, _ count: Int, at offset: Int
-  ) throws(LogFault) -> [UInt8] {
+  ) throws(LogError) -> [UInt8] {
     let bytes: [UInt8]
     do {
       bytes = try file.read(count, at: offset)
     } catch {
-      throw damaged(path, offset, "cannot be read: \(error)")
+      throw corruptionError(path, offset, "cannot be read: \(error)")
     }
     guard bytes.count == count else {
-      throw damaged(path, offset + bytes.count, "the file is truncated")
+      throw corruptionError(path, offset + bytes.count, "the file is truncated")
     }
     return bytes
   }
 
-  private static func damaged(_ path: String, _ offset: Int, _ finding: String) -> LogFault {
-    .damaged(Damage(path: path, offset: offset, finding: finding))
+  private static func corruptionError(_ path: String, _ offset: Int, _ finding: String) -> LogError
+  {
+    .damaged(CorruptionReport(path: path, offset: offset, finding: finding))
   }
 }

@@ -1,24 +1,24 @@
 public import BinaryCodec
 public import RaftTypes
 
-/// Takes a leader's snapshot file piece by piece, also over several connections and restarts, and
-/// gives it its name only when the whole is verified.
+/// Receives a snapshot file from the leader in chunks, resuming across connections and restarts.
+/// The file gets its final name only after it is fully verified.
 public struct SnapshotReceiver<Files: FileSystem> {
   private let files: Files
   private let file: Files.File
   private let path: String
-  /// What is being received.
+  /// The snapshot being received.
   public let descriptor: SnapshotDescriptor
   /// Length of the whole file.
   public let size: Int
-  /// Bytes that are here; the next piece begins at this offset.
+  /// The number of bytes received, which is also the offset of the next chunk.
   public private(set) var received: Int
 
-  /// Begins, or continues where an earlier receiver of the same snapshot stopped. Parts of other
-  /// snapshots are removed: a node receives one at a time.
+  /// Starts or resumes receiving a snapshot. Partial files of other snapshots are removed, because
+  /// a node receives one at a time.
   public init(
     _ files: Files, _ descriptor: SnapshotDescriptor, size: Int
-  ) throws(LogFault) {
+  ) throws(LogError) {
     self.files = files
     self.descriptor = descriptor
     self.size = size
@@ -27,7 +27,7 @@ public struct SnapshotReceiver<Files: FileSystem> {
       for name in try files.list(OnDiskFormat.snapshotDirectory)
       where SnapshotFormat.receivingIndex(name: name) != nil {
         let other = OnDiskFormat.snapshotDirectory + "/" + name
-        if other != path { try files.discard(other) }
+        if other != path { try files.removeIfExists(other) }
       }
       if try files.exists(path) {
         file = try files.open(path)
@@ -37,57 +37,56 @@ public struct SnapshotReceiver<Files: FileSystem> {
         received = 0
       }
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
-  /// Takes the bytes at `offset` of the file. Ignores bytes that are here already, and a piece
-  /// beyond `received`: the sender continues at `received`.
-  /// - Returns: `received` afterwards.
+  /// Writes a chunk at `offset`. Duplicate bytes and chunks that would leave a gap are ignored.
+  /// - Returns: the offset at which the sender should continue.
   @discardableResult
-  public mutating func append(offset: Int, _ bytes: Bytes) throws(LogFault) -> Int {
+  public mutating func append(offset: Int, _ bytes: Bytes) throws(LogError) -> Int {
     guard offset >= 0, offset <= received, bytes.count <= size, offset <= size - bytes.count else {
       return received
     }
-    let fresh = bytes.dropFirst(received - offset)
-    guard !fresh.isEmpty else { return received }
+    let newBytes = bytes.dropFirst(received - offset)
+    guard !newBytes.isEmpty else { return received }
     do {
-      try file.write(fresh, at: received)
+      try file.write(newBytes, at: received)
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
-    received += fresh.count
+    received += newBytes.count
     return received
   }
 
-  /// Verifies the whole, syncs it and gives it its name, durably. Hand the result to
-  /// `WriteAheadLog.adopt`, then `reset` the log. Throws `.damaged` when the bytes are not that
-  /// snapshot; then, and when the sync fails, they are gone, and the next receiver begins at 0.
-  /// - Precondition: everything was received.
-  public mutating func finish() throws(LogFault) -> SnapshotFile {
+  /// Syncs, verifies and durably renames the file. Pass the result to `WriteAheadLog.adopt`, then
+  /// `reset` the log. Throws `.damaged` if the file is not the expected snapshot. If syncing or
+  /// verification fails, the file is removed and the next transfer starts at 0.
+  /// - Precondition: all bytes were received.
+  public mutating func finish() throws(LogError) -> SnapshotFile {
     precondition(received == size, "SnapshotReceiver: \(received) of \(size) bytes of \(path)")
     let final = SnapshotFormat.path(descriptor.position)
     do {
       try file.sync()
     } catch {
-      // After a failed sync the kernel treats the bytes as written, though they are not. So nobody
-      // may find them.
+      // After a failed sync the kernel marks unwritten pages clean. Remove the file so that no
+      // later transfer resumes from it.
       cancel()
-      throw LogFault(error)
+      throw LogError(error)
     }
-    let whole: Int
-    do throws(LogFault) {
+    let finalSize: Int
+    do throws(LogError) {
       var reader = try SnapshotReader(files, path: path)
       guard reader.descriptor == descriptor else {
-        throw LogFault.damaged(
-          Damage(
+        throw LogError.damaged(
+          CorruptionReport(
             path: path, offset: 0,
             finding:
               "the file contains a different snapshot, taken at \(reader.descriptor.position)"))
       }
-      // The sender's file may have lost a copy of its header since it was written.
-      _ = try reader.settle()
-      whole = try reader.currentSize()
+      // One of the header copies in the sender's file may be corrupt.
+      _ = try reader.verifyAndRepair()
+      finalSize = try reader.currentSize()
     } catch {
       cancel()
       throw error
@@ -96,14 +95,14 @@ public struct SnapshotReceiver<Files: FileSystem> {
       try files.rename(path, to: final)
       try files.syncDirectory(OnDiskFormat.snapshotDirectory)
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
-    return SnapshotFile(descriptor: descriptor, path: final, size: whole)
+    return SnapshotFile(descriptor: descriptor, path: final, size: finalSize)
   }
 
-  /// Gives up: removes what was received.
+  /// Cancels the transfer and removes the partial file.
   public mutating func cancel() {
-    try? files.discard(path)
+    try? files.removeIfExists(path)
     received = 0
   }
 }

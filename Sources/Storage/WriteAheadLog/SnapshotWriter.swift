@@ -1,11 +1,11 @@
 public import BinaryCodec
 public import RaftTypes
 
-/// Writes one snapshot to a file of its own, on a thread of its own. The file gets the snapshot's
-/// name in `finish`; an abandoned one is removed at the next start.
+/// Writes one snapshot to a temporary file, on a background thread. `finish` gives the file its
+/// final name; an abandoned file is removed at the next start.
 ///
-/// Throws `.diskFull` when there is no room, `.file` otherwise: the partial file is removed then,
-/// the log is not affected, and another snapshot may be tried.
+/// Failures throw `.diskFull` or `.file` and remove the partial file. The log is unaffected, and
+/// the snapshot can be retried.
 public struct SnapshotWriter<Files: FileSystem> {
   private let files: Files
   private let descriptor: SnapshotDescriptor
@@ -15,26 +15,27 @@ public struct SnapshotWriter<Files: FileSystem> {
   private let partial: String
   private var pending: [UInt8] = []
   private var framer: SnapshotFramer
-  private let unsynced: Int
+  private let maxUnsyncedBytes: Int
   private var synced = 0
 
-  /// - Parameter isAlone: nothing else uses the disk, so each sync may cover more bytes.
-  /// - Parameter name: of a file that is no part of a data directory; it is made in `files` itself.
-  /// - Precondition: the snapshot covers at least the genesis; an empty one has no meaning (pitfall
-  ///   38).
+  /// - Parameter isAlone: whether there is no competing disk I/O, so that each sync may cover more
+  ///   bytes.
+  /// - Parameter name: the name of a standalone snapshot file to create in the root of `files`, or
+  ///   nil for a data directory's snapshot.
+  /// - Precondition: the snapshot covers at least the first log entry (pitfall 38).
   public init(
     _ files: Files, _ descriptor: SnapshotDescriptor, isAlone: Bool = false, name: String? = nil
-  ) throws(LogFault) {
+  ) throws(LogError) {
     precondition(descriptor.position.index.number >= 1, "a snapshot of nothing")
     self.files = files
     self.descriptor = descriptor
-    unsynced = isAlone ? Limits.snapshotUnsyncedAlone : Limits.snapshotUnsynced
+    maxUnsyncedBytes = isAlone ? Limits.snapshotUnsyncedAtShutdown : Limits.snapshotUnsynced
     path = name ?? SnapshotFormat.path(descriptor.position)
     directory = name == nil ? OnDiskFormat.snapshotDirectory : ""
     partial = path + ".partial"
     framer = SnapshotFramer(descriptor)
     do {
-      try files.discard(partial)
+      try files.removeIfExists(partial)
       file = try files.create(partial)
       try file.write(framer.header[...], at: 0)
     } catch {
@@ -45,8 +46,8 @@ public struct SnapshotWriter<Files: FileSystem> {
   /// Raw bytes written so far.
   public var rawBytes: UInt64 { framer.totals.rawBytes + UInt64(pending.count) }
 
-  /// Appends raw bytes of the state, as many as the caller has at hand.
-  public mutating func append(_ bytes: Bytes) throws(LogFault) {
+  /// Appends serialized state, in slices of any size.
+  public mutating func append(_ bytes: Bytes) throws(LogError) {
     var rest = bytes
     while !rest.isEmpty {
       let run = rest.prefix(Limits.snapshotChunk - pending.count)
@@ -60,31 +61,31 @@ public struct SnapshotWriter<Files: FileSystem> {
     }
   }
 
-  /// Syncs the file and gives it its name, durably. Hand the result to `WriteAheadLog.adopt`.
-  public mutating func finish() throws(LogFault) -> SnapshotFile {
+  /// Syncs the file and durably renames it. Pass the result to `WriteAheadLog.adopt`.
+  public mutating func finish() throws(LogError) -> SnapshotFile {
     if !pending.isEmpty { try writePending() }
-    let (offset, ending) = (framer.size, framer.ending)
+    let (offset, footer) = (framer.size, framer.footer)
     do {
-      try file.write(ending[...], at: offset)
+      try file.write(footer[...], at: offset)
       try file.sync()
       try files.rename(partial, to: path)
       try files.syncDirectory(directory)
     } catch {
       throw Self.abandon(files, partial, error)
     }
-    return SnapshotFile(descriptor: descriptor, path: path, size: offset + ending.count)
+    return SnapshotFile(descriptor: descriptor, path: path, size: offset + footer.count)
   }
 
-  /// Gives up: removes what was written.
-  public consuming func cancel() { try? files.discard(partial) }
+  /// Cancels the snapshot and removes the partial file.
+  public consuming func cancel() { try? files.removeIfExists(partial) }
 
-  private mutating func writePending() throws(LogFault) {
+  private mutating func writePending() throws(LogError) {
     let chunk = pending
     pending = []
     try writeChunk(chunk[...])
   }
 
-  private mutating func writeChunk(_ raw: Bytes) throws(LogFault) {
+  private mutating func writeChunk(_ raw: Bytes) throws(LogError) {
     let offset = framer.size
     let chunk = framer.chunk(raw)
     do {
@@ -92,13 +93,13 @@ public struct SnapshotWriter<Files: FileSystem> {
     } catch {
       throw Self.abandon(files, partial, error)
     }
-    try syncNowAndThen()
+    try syncIfNeeded()
   }
 
   // One sync of the whole file at the end would fill the disk's queue, and the log's syncs would
   // wait.
-  private mutating func syncNowAndThen() throws(LogFault) {
-    guard framer.size - synced >= unsynced else { return }
+  private mutating func syncIfNeeded() throws(LogError) {
+    guard framer.size - synced >= maxUnsyncedBytes else { return }
     synced = framer.size
     do {
       try file.sync()
@@ -107,8 +108,10 @@ public struct SnapshotWriter<Files: FileSystem> {
     }
   }
 
-  private static func abandon(_ files: Files, _ partial: String, _ fault: FileFault) -> LogFault {
-    try? files.discard(partial)
-    return LogFault(fault)
+  private static func abandon(_ files: Files, _ partial: String, _ error: FileSystemError)
+    -> LogError
+  {
+    try? files.removeIfExists(partial)
+    return LogError(error)
   }
 }

@@ -1,57 +1,51 @@
-/// A subdirectory as a file system of its own, so that a data directory can be prepared beside the
-/// one it will replace.
+/// A `FileSystem` rooted at a subdirectory, used to stage a data directory next to the one it will
+/// replace.
 public struct Subdirectory<Parent: FileSystem>: FileSystem {
   private let parent: Parent
   private let name: String
 
-  /// Makes the directory unless it is there, durably.
-  public init(_ parent: Parent, _ name: String) throws(FileFault) {
+  /// Durably creates the directory if it does not exist.
+  public init(_ parent: Parent, _ name: String) throws(FileSystemError) {
     self.parent = parent
     self.name = name
     try parent.createDirectory(name)
     try parent.syncDirectory("")
   }
 
-  /// A new file in the directory.
-  public func create(_ path: String) throws(FileFault) -> Parent.File {
-    try parent.create(full(path))
+  public func create(_ path: String) throws(FileSystemError) -> Parent.File {
+    try parent.create(fullPath(path))
   }
 
-  /// A file of the directory.
-  public func open(_ path: String) throws(FileFault) -> Parent.File {
-    try parent.open(full(path))
+  public func open(_ path: String) throws(FileSystemError) -> Parent.File {
+    try parent.open(fullPath(path))
   }
 
-  /// Makes a directory in it.
-  public func createDirectory(_ path: String) throws(FileFault) {
-    try parent.createDirectory(full(path))
+  public func createDirectory(_ path: String) throws(FileSystemError) {
+    try parent.createDirectory(fullPath(path))
   }
 
-  /// The names in it, or in a directory of it.
-  public func list(_ path: String) throws(FileFault) -> [String] { try parent.list(full(path)) }
-
-  /// Both names lie in it.
-  public func rename(_ path: String, to target: String) throws(FileFault) {
-    try parent.rename(full(path), to: full(target))
+  public func list(_ path: String) throws(FileSystemError) -> [String] {
+    try parent.list(fullPath(path))
   }
 
-  /// Removes a file of it.
-  public func remove(_ path: String) throws(FileFault) { try parent.remove(full(path)) }
-
-  /// The blocks of a file of it.
-  public func giveBackBlocks(of path: String) throws(FileFault) {
-    try parent.giveBackBlocks(of: full(path))
+  public func rename(_ path: String, to target: String) throws(FileSystemError) {
+    try parent.rename(fullPath(path), to: fullPath(target))
   }
 
-  /// `""` is the directory itself.
-  public func syncDirectory(_ path: String) throws(FileFault) {
-    try parent.syncDirectory(full(path))
+  public func remove(_ path: String) throws(FileSystemError) { try parent.remove(fullPath(path)) }
+
+  public func giveBackBlocks(of path: String) throws(FileSystemError) {
+    try parent.giveBackBlocks(of: fullPath(path))
   }
 
-  /// What the parent has.
-  public func freeSpace() throws(FileFault) -> Int { try parent.freeSpace() }
+  /// An empty path syncs the subdirectory itself.
+  public func syncDirectory(_ path: String) throws(FileSystemError) {
+    try parent.syncDirectory(fullPath(path))
+  }
 
-  private func full(_ path: String) -> String { path.isEmpty ? name : name + "/" + path }
+  public func freeSpace() throws(FileSystemError) -> Int { try parent.freeSpace() }
+
+  private func fullPath(_ path: String) -> String { path.isEmpty ? name : name + "/" + path }
 }
 
 extension Subdirectory: Sendable where Parent: Sendable {}

@@ -3,72 +3,73 @@ internal import Determinism
 public import RaftTypes
 
 extension WriteAheadLog {
-  /// Formats an empty directory for a node, durably: identity, blank ballot, and a log with
-  /// `genesis`. That is nil for a node that joins a cluster, whose log comes from the leader. An
-  /// interrupted format may be repeated. A directory with data is refused with `.alreadyFormatted`.
-  /// For a new cluster the directory must be empty; a node that joins may have other files in it,
-  /// such as its configuration or a file system's `lost+found`.
-  /// - Parameter level: where a new cluster begins; the same on all its disks.
-  /// - Parameter command: the first of a new cluster, likewise.
-  /// - Precondition: `genesis` is entry 1 of term 0 with this cluster.
+  /// Durably formats a data directory with an identity, an empty hard state and a log. An
+  /// interrupted format can be repeated. Throws `.alreadyFormatted` if the directory has data. A
+  /// new cluster needs an empty directory; a joining node may have unrelated files, such as its
+  /// configuration or `lost+found`.
+  /// - Parameter genesis: the first log entry, or nil for a joining node, which gets its log from
+  ///   the leader.
+  /// - Parameter level: a new cluster's initial feature level, the same on all members.
+  /// - Parameter command: a new cluster's first command, the same on all members.
+  /// - Precondition: `genesis` is entry 1 of term 0 of this cluster.
   public static func format(
-    _ files: Files, _ identity: DiskIdentity, genesis: Entry?, level: Level = .first,
+    _ files: Files, _ identity: DiskIdentity, genesis: Entry?, level: FeatureLevel = .first,
     command: Bytes? = nil, _ options: LogOptions = LogOptions()
-  ) throws(LogFault) {
+  ) throws(LogError) {
     if let genesis {
       guard case .genesis(identity.cluster, _) = genesis.payload,
         genesis.position == LogPosition(term: .zero, index: LogIndex(1))
       else { preconditionFailure("format with \(genesis.position) of another cluster") }
     }
-    try refuseData(files, orAnything: genesis != nil)
-    try begin(files, identity)
+    try checkUnformatted(files, requireEmpty: genesis != nil)
+    try beginFormat(files, identity)
     var entries = genesis.map { founding($0, level) } ?? []
     if let command, let last = entries.last {
       let next = LogPosition(term: last.term, index: last.index.next)
       entries.append(Entry(position: next, logTime: last.logTime, payload: .command(command)))
     }
-    try finish(files, identity, base: .origin, entries, options)
+    try finishFormat(files, identity, base: .origin, entries, options)
   }
 
-  /// What every disk of a new cluster begins with.
-  public static func founding(_ genesis: Entry, _ level: Level) -> [Entry] {
+  /// The initial log entries of every member of a new cluster.
+  public static func founding(_ genesis: Entry, _ level: FeatureLevel) -> [Entry] {
     guard level > .first else { return [genesis] }
     let next = LogPosition(term: genesis.term, index: genesis.index.next)
     return [genesis, Entry(position: next, logTime: genesis.logTime, payload: .level(level))]
   }
 
-  /// Formats an empty directory for a node that starts from a snapshot, of an earlier epoch or of
-  /// another cluster. Its log is empty and begins after the snapshot. Its ballot is blank, which is
-  /// safe: cluster id or epoch are new, so nobody was promised anything under them. May be repeated
-  /// and refuses like `format(_:_:genesis:_:)`.
+  /// Formats an empty directory from a snapshot of an earlier epoch or another cluster. The log
+  /// starts empty after the snapshot. An empty hard state is safe, because no votes were cast under
+  /// the new cluster ID or epoch. An interrupted format can be repeated; a directory with data
+  /// throws `.alreadyFormatted`.
   ///
-  /// - Parameters:
-  ///   - snapshot: what the file says of itself.
-  ///   - state: appends the state's raw bytes; what it throws is passed on, and the directory stays
-  ///     unformatted.
-  /// - Precondition: `snapshot` is of this cluster and its membership trusts this disk.
+  /// - Parameter snapshot: the descriptor for the snapshot file's header.
+  /// - Parameter state: appends the serialized state. If it throws, the error is rethrown and the
+  ///   directory stays unformatted.
+  /// - Precondition: `snapshot` belongs to this cluster and its membership lists this disk
+  ///   incarnation.
   @discardableResult
   public static func format(
     _ files: Files, _ identity: DiskIdentity, from snapshot: SnapshotDescriptor,
     _ options: LogOptions = LogOptions(),
-    state: (inout SnapshotWriter<Files>) throws(LogFault) -> Void
-  ) throws(LogFault) -> SnapshotFile {
+    state: (inout SnapshotWriter<Files>) throws(LogError) -> Void
+  ) throws(LogError) -> SnapshotFile {
     precondition(
       snapshot.cluster == identity.cluster
         && snapshot.membership.members[identity.node]?.incarnation == identity.incarnation,
       "format of \(identity) from a snapshot of cluster \(snapshot.cluster)")
-    try refuseData(files, orAnything: true)
-    try begin(files, identity)
+    try checkUnformatted(files, requireEmpty: true)
+    try beginFormat(files, identity)
     var writer = try SnapshotWriter(files, snapshot)
     try state(&writer)
     let file = try writer.finish()
-    try finish(files, identity, base: snapshot.position, [], options)
+    try finishFormat(files, identity, base: snapshot.position, [], options)
     return file
   }
 
-  /// Everything but the log. While only the identity's partial file exists the directory counts as
-  /// unformatted.
-  private static func begin(_ files: Files, _ identity: DiskIdentity) throws(LogFault) {
+  /// Creates everything except the log. The directory counts as unformatted until the partial
+  /// identity file is renamed.
+  private static func beginFormat(_ files: Files, _ identity: DiskIdentity) throws(LogError) {
     do {
       try clear(files)
       try IdentityFile.writePartial(files, identity)
@@ -76,73 +77,75 @@ extension WriteAheadLog {
         try files.createDirectory(directory)
       }
       try files.syncDirectory("")
-      try BallotFile.create(files, identity)
+      try HardStateFile.create(files, identity)
       try files.syncDirectory("")
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
-  private static func finish(
+  private static func finishFormat(
     _ files: Files, _ identity: DiskIdentity, base: LogPosition, _ entries: [Entry],
     _ options: LogOptions
-  ) throws(LogFault) {
+  ) throws(LogError) {
     do {
-      try firstSegment(files, identity, base: base, entries, options)
+      try writeFirstSegment(files, identity, base: base, entries, options)
       try IdentityFile.commit(files)
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
-  private static func firstSegment(
+  private static func writeFirstSegment(
     _ files: Files, _ identity: DiskIdentity, base: LogPosition, _ entries: [Entry],
     _ options: LogOptions
-  ) throws(FileFault) {
-    let pieces = RecordPiece.pieces(.append, entries)
+  ) throws(FileSystemError) {
+    let chunks = RecordChunk.chunks(.append, entries)
     let size = OnDiskFormat.segmentSize(
-      nominal: options.segmentSize, stored: pieces.first?.size ?? 0)
-    let order = SpareOrder(work: .make, number: 1, size: size)
-    try order.carryOut(on: files)
+      nominal: options.segmentSize, stored: chunks.first?.size ?? 0)
+    let job = SpareSegmentJob(action: .create, number: 1, size: size)
+    try job.carryOut(on: files)
     let header = SegmentHeader(
       sequence: 1, disk: identity, size: size, base: base, previous: 0, isReset: false)
     let file = try SegmentHeader.install(header, in: files, spare: OnDiskFormat.sparePath(1))
-    var group = RecordGroup(sequence: 1, start: OnDiskFormat.firstRecord, chain: 0)
-    for piece in pieces { _ = group.add(piece, below: size) }
-    try group.write(to: file)
+    var batch = RecordBatch(sequence: 1, start: OnDiskFormat.firstRecord, chain: 0)
+    for chunk in chunks { _ = batch.add(chunk, below: size) }
+    try batch.write(to: file)
     try file.sync()
   }
 
-  /// Refuses a directory with data, or with anything at all, except for an interrupted format.
-  private static func refuseData(_ files: Files, orAnything: Bool) throws(LogFault) {
+  /// Throws if the directory contains node data or, with `requireEmpty`, other files. Leftovers of
+  /// an interrupted format are allowed.
+  private static func checkUnformatted(_ files: Files, requireEmpty: Bool) throws(LogError) {
     let names: [String]
     do {
       let all = try files.list("")
-      // A founder has its certificates already.
+      // During cluster bootstrap the directory already contains certificates, so unrelated files
+      // are allowed.
       names = all.filter {
-        orAnything && !all.contains(OnDiskFormat.foundingFile)
-          ? ![OnDiskFormat.lockFile, OnDiskFormat.rescueDirectory].contains($0)
-          : OnDiskFormat.ownNames.contains($0)
+        requireEmpty && !all.contains(OnDiskFormat.foundingFile)
+          ? ![OnDiskFormat.lockFile, OnDiskFormat.lostAndFoundDirectory].contains($0)
+          : OnDiskFormat.nodeDataNames.contains($0)
       }
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
     let isInterrupted =
       names.contains(OnDiskFormat.identityPartial) && !names.contains(OnDiskFormat.identityFile)
     guard names.isEmpty || isInterrupted else {
-      throw LogFault.alreadyFormatted(found: names.sorted())
+      throw LogError.alreadyFormatted(found: names.sorted())
     }
   }
 
-  /// Removes what an interrupted format left.
-  private static func clear(_ files: Files) throws(FileFault) {
+  /// Removes the leftovers of an interrupted format.
+  private static func clear(_ files: Files) throws(FileSystemError) {
     let names = try files.list("")
     for directory in [OnDiskFormat.logDirectory, OnDiskFormat.snapshotDirectory]
     where names.contains(directory) {
-      for name in try files.list(directory) { try files.discard(directory + "/" + name) }
+      for name in try files.list(directory) { try files.removeIfExists(directory + "/" + name) }
       try files.syncDirectory(directory)
     }
-    try files.discard(OnDiskFormat.ballotFile)
-    try files.discard(OnDiskFormat.reserveFile)
+    try files.removeIfExists(OnDiskFormat.hardStateFile)
+    try files.removeIfExists(OnDiskFormat.reserveFile)
   }
 }

@@ -1,158 +1,161 @@
 internal import BinaryCodec
 public import RaftTypes
 
-/// What `WriteAheadLog.open` found.
-public enum Opening<Files: FileSystem> {
-  /// Nothing was ever formatted here: the node has no identity and only waits to be contacted.
+/// The result of `WriteAheadLog.open`.
+public enum LogOpenResult<Files: FileSystem> {
+  /// The directory was never formatted. The node has no identity and waits to be contacted.
   case unformatted
-  /// A node's data, ready to go on.
+  /// The log is ready for use, with the state recovered from disk.
   case opened(WriteAheadLog<Files>, Recovery)
 }
 
 extension WriteAheadLog {
-  /// Opens a data directory and recovers what it holds.
+  /// Opens a data directory and recovers its contents.
   ///
-  /// Cuts a torn tail, keeps rotten records as faulty slots, and refuses with `.damaged` rather
-  /// than forget anything that may have been acknowledged. The caller holds the directory's lock.
-  /// - Parameters:
-  ///   - renewal: the disk's new incarnation in case it lost its ballot; drawn for each start,
-  ///     never used before.
-  ///   - restore: reads the state of the newest snapshot by `next`, so that a start reads it only
-  ///     once. When that snapshot turns out to be damaged, it is called again for the older one and
-  ///     must discard what it has. It must discard everything when the recovery has no `snapshot`.
+  /// Truncates a torn tail, keeps corrupt records as faulty slots, and throws `.damaged` rather
+  /// than lose data that may have been acknowledged. The caller must hold the directory lock.
+  /// - Parameter renewal: a fresh, never used disk incarnation, assigned if the hard state is lost.
+  /// - Parameter restore: loads the newest snapshot using `next`, so that startup reads it only
+  ///   once. If that snapshot is corrupt, the closure is called again for the older one and must
+  ///   start over. The loaded state must be discarded if the result has no `snapshot`.
   public static func open(
     _ files: Files, _ options: LogOptions = LogOptions(), renewal: DiskIncarnation,
-    restoring restore: (inout SnapshotReader<Files>) throws(LogFault) -> Void = { _ in }
-  ) throws(LogFault) -> Opening<Files> {
+    restoring restore: (inout SnapshotReader<Files>) throws(LogError) -> Void = { _ in }
+  ) throws(LogError) -> LogOpenResult<Files> {
     var notes: [RecoveryNote] = []
     guard var identity = try IdentityFile.read(files, repairing: true, &notes) else {
-      try refuseOrphans(files)
+      try rejectDataWithoutIdentity(files)
       return .unformatted
     }
-    try settleNames(files)
-    let shelf = try SnapshotShelf(files, identity.cluster, &notes, restoring: restore)
+    try syncDirectories(files)
+    let snapshotDirectory = try SnapshotDirectory(
+      files, identity.cluster, &notes, restoring: restore)
     let opened = try OpenedLog.read(
-      files, identity, covered: shelf.usable.first?.descriptor.position.index ?? .zero,
+      files, identity, covered: snapshotDirectory.usable.first?.descriptor.position.index ?? .zero,
       tail: options.readTail, &notes)
-    let (state, join) = try joins(shelf, opened.replay, &notes)
-    let ballots: BallotFile<Files>
-    if let found = try BallotFile.open(files, identity, &notes) {
-      ballots = found
+    let (state, continuity) = try reconcile(snapshotDirectory, opened.replay, &notes)
+    let hardStateFile: HardStateFile<Files>
+    if let found = try HardStateFile.open(files, identity, &notes) {
+      hardStateFile = found
     } else {
-      let newest = max(opened.last.term, shelf.term)
-      ballots = try renew(files, &identity, renewal, Ballot(term: newest, vote: nil), &notes)
+      let newest = max(opened.last.term, snapshotDirectory.term)
+      hardStateFile = try renewIncarnation(
+        files, &identity, renewal, HardState(term: newest, vote: nil), &notes)
     }
-    let spares = try prepare(files, options, shelf, &notes)
+    let spares = try prepareSpares(files, options, snapshotDirectory, &notes)
     let log = WriteAheadLog(
       files: files, options: options, identity: identity, opened: opened, spares: spares,
-      ballots: ballots, snapshots: shelf.usable)
-    log.segments = opened.void + log.segments
+      hardStateFile: hardStateFile, snapshots: snapshotDirectory.usable)
+    log.segments = opened.obsoleteSegments + log.segments
     while log.segments.count > opened.segments.count { log.dropOldest() }
-    if case .replaced(let position) = join {
-      try log.restartInItsOwnRoom(behind: position)
+    if case .replaced(let position) = continuity {
+      try log.restartReclaimingSpace(after: position)
     } else if opened.endIsUnreadable {
-      try log.leaveSegment()
+      try log.abandonSegment()
     }
     return .opened(
       log,
       Recovery(
-        identity: identity, ballot: ballots.ballot, state: state,
-        damaged: shelf.damaged.filter(\.isRepairable).map(\.position),
-        slots: join == .connected ? opened.replay.slots : [], notes: notes))
+        identity: identity, ballot: hardStateFile.hardState, state: state,
+        damaged: snapshotDirectory.damaged.filter(\.isRepairable).map(\.position),
+        slots: continuity == .contiguous ? opened.replay.slots : [], notes: notes))
   }
 
-  /// Takes back every vote and acknowledgement of this disk, durably: the next `open` finds no
-  /// ballot, and gives the disk a new incarnation that has promised nothing. The log stays. For a
-  /// disk that turned out to hold less than it had promised; nobody may have it open.
-  public static func forgetPromises(_ files: Files) throws(LogFault) {
+  /// Durably deletes the hard state, invalidating this disk's votes and acknowledgements: the next
+  /// `open` assigns a new disk incarnation. The log is kept. Use this when a disk has lost
+  /// acknowledged data. The log must not be open.
+  public static func forgetPromises(_ files: Files) throws(LogError) {
     do {
-      try files.discard(OnDiskFormat.ballotFile)
+      try files.removeIfExists(OnDiskFormat.hardStateFile)
       try files.syncDirectory("")
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
-  // A process that dies between a rename and the sync of the directory leaves a name that is in
-  // memory only. If the log continued in such a file, or gave up what it replaces, a loss of power
-  // would take both.
-  private static func settleNames(_ files: Files) throws(LogFault) {
+  // A process that dies between a rename and the directory sync leaves a directory entry that is
+  // not durable. If the log appended to that file, or deleted the one it replaces, a power loss
+  // could lose both.
+  private static func syncDirectories(_ files: Files) throws(LogError) {
     do {
       for directory in ["", OnDiskFormat.logDirectory, OnDiskFormat.snapshotDirectory] {
         try files.syncDirectory(directory)
       }
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
-  /// The ballot is lost, so the disk continues under a new incarnation. The identity is written
-  /// first: a fresh ballot under the old one could vote twice.
-  private static func renew(
-    _ files: Files, _ identity: inout DiskIdentity, _ renewal: DiskIncarnation, _ ballot: Ballot,
+  /// Starts a new disk incarnation after the hard state was lost. The identity is written first: an
+  /// empty hard state under the old incarnation would allow a double vote.
+  private static func renewIncarnation(
+    _ files: Files, _ identity: inout DiskIdentity, _ renewal: DiskIncarnation,
+    _ hardState: HardState,
     _ notes: inout [RecoveryNote]
-  ) throws(LogFault) -> BallotFile<Files> {
+  ) throws(LogError) -> HardStateFile<Files> {
     precondition(
       renewal != identity.incarnation && renewal != identity.origin,
       "WriteAheadLog: \(identity) cannot be renewed as \(renewal)")
     notes.append(.incarnationRenewed(from: identity.incarnation, to: renewal))
     identity = identity.renewed(renewal)
     try IdentityFile.replace(files, by: identity)
-    return try BallotFile.renew(files, identity, ballot)
+    return try HardStateFile.renew(files, identity, hardState)
   }
 
-  // Data without an identity is either a format that a crash interrupted, or a loss.
-  private static func refuseOrphans(_ files: Files) throws(LogFault) {
+  // Node data without an identity file is either an interrupted format or data loss.
+  private static func rejectDataWithoutIdentity(_ files: Files) throws(LogError) {
     do {
       let names = try files.list("").filter { $0 != OnDiskFormat.lockFile }
       guard !names.contains(OnDiskFormat.identityPartial) else { return }
-      let ours = [
-        OnDiskFormat.ballotFile, OnDiskFormat.logDirectory, OnDiskFormat.snapshotDirectory,
+      let nodeDataNames = [
+        OnDiskFormat.hardStateFile, OnDiskFormat.logDirectory, OnDiskFormat.snapshotDirectory,
       ]
-      guard names.contains(where: ours.contains) else { return }
+      guard names.contains(where: nodeDataNames.contains) else { return }
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
     throw .damaged(
-      Damage(
+      CorruptionReport(
         path: OnDiskFormat.identityFile, offset: 0,
         finding: "the file is missing, but the directory contains other node data"))
   }
 
-  private enum Join: Equatable {
-    case connected
-    /// The log is void and begins again after this position.
+  private enum LogContinuity: Equatable {
+    case contiguous
+    /// The log is discarded and restarts after this snapshot position.
     case replaced(by: LogPosition)
   }
 
-  /// Whether log and snapshot fit together, and how; throws where they leave a hole.
+  /// Determines whether the log continues the newest snapshot or is replaced by it. Throws if there
+  /// is a gap between them.
   ///
-  /// A damaged snapshot covers what its name says, as a sound one does: the log joins it by the
-  /// same rules. Only the state is missing, unless an older one and the log replace it.
-  private static func joins(
-    _ shelf: SnapshotShelf, _ log: LogReplay, _ notes: inout [RecoveryNote]
-  ) throws(LogFault) -> (RecoveredState, Join) {
-    let usable = shelf.usable.first
+  /// A corrupt snapshot follows the same rules, using the position in its file name. Its state is
+  /// lost unless an older snapshot and the log can rebuild it.
+  private static func reconcile(
+    _ snapshotDirectory: SnapshotDirectory, _ log: LogReplay, _ notes: inout [RecoveryNote]
+  ) throws(LogError) -> (RecoveredState, LogContinuity) {
+    let usable = snapshotDirectory.usable.first
     let start = usable?.descriptor.position ?? .origin
-    let holds = { (position: LogPosition) in
+    let logContains = { (position: LogPosition) in
       log.base == position || log.slot(at: position.index)?.position == position
     }
-    let newest = shelf.lost?.position ?? start
+    let newest = snapshotDirectory.lost?.position ?? start
     // An older state is of use only if all entries from it to the newest snapshot can be read.
     let isReadable = log.slots.allSatisfy { slot in
       guard case .faulty(let position) = slot else { return true }
       return position.index <= start.index || position.index > newest.index
     }
-    if holds(newest), holds(start), isReadable {
-      if shelf.lost != nil { notes.append(.fellBack(to: start)) }
-      return (.sound(usable), .connected)
+    if logContains(newest), logContains(start), isReadable {
+      if snapshotDirectory.lost != nil { notes.append(.fellBack(to: start)) }
+      return (.sound(usable), .contiguous)
     }
     // The first index of the log, or of its next entry when it is empty.
     let first = log.slots.first?.position.index ?? log.base.index.next
-    let isBehind = !log.slots.isEmpty || log.base.index < newest.index
-    guard newest != .origin, holds(newest) || (first <= newest.index.next && isBehind) else {
+    let isReplaceable = !log.slots.isEmpty || log.base.index < newest.index
+    guard newest != .origin, logContains(newest) || (first <= newest.index.next && isReplaceable)
+    else {
       throw .damaged(
-        Damage(
+        CorruptionReport(
           path: OnDiskFormat.logDirectory, offset: 0,
           finding:
             """
@@ -161,46 +164,50 @@ extension WriteAheadLog {
             """
         ))
     }
-    let join = holds(newest) ? Join.connected : .replaced(by: newest)
-    if join != .connected { notes.append(.logReplaced(by: newest)) }
-    guard let lost = shelf.lost else { return (.sound(usable), join) }
+    let continuity = logContains(newest) ? LogContinuity.contiguous : .replaced(by: newest)
+    if continuity != .contiguous { notes.append(.logReplaced(by: newest)) }
+    guard let lost = snapshotDirectory.lost else { return (.sound(usable), continuity) }
     notes.append(.stateLost(at: lost.position))
-    return (.lost(lost), join)
+    return (.lost(lost), continuity)
   }
 
-  /// Removes what crashes left, and finds the spares and the reserve.
-  private static func prepare(
-    _ files: Files, _ options: LogOptions, _ shelf: SnapshotShelf, _ notes: inout [RecoveryNote]
-  ) throws(LogFault) -> SparePool<Files> {
+  /// Removes crash leftovers and obsolete snapshots, then loads the spare segments and the reserve
+  /// file.
+  private static func prepareSpares(
+    _ files: Files, _ options: LogOptions, _ snapshotDirectory: SnapshotDirectory,
+    _ notes: inout [RecoveryNote]
+  ) throws(LogError) -> SpareSegmentPool<Files> {
     do {
       let names = try files.list(OnDiskFormat.logDirectory).sorted()
       let partials = names.filter { $0.hasSuffix(".partial") }.map { "wal/" + $0 }
-      for path in partials + shelf.unfinished {
-        try files.discard(path)
+      for path in partials + snapshotDirectory.unfinished {
+        try files.removeIfExists(path)
         notes.append(.unfinishedRemoved(path: path))
       }
-      for path in shelf.surplus { try files.discard(path) }
-      var spares: [Spare] = []
+      for path in snapshotDirectory.obsolete { try files.removeIfExists(path) }
+      var spares: [SpareSegment] = []
       for number in names.compactMap(OnDiskFormat.spareNumber) {
         let size = try files.open(OnDiskFormat.sparePath(number)).size()
-        spares.append(Spare(number: number, size: size))
+        spares.append(SpareSegment(number: number, size: size))
       }
-      let hasReserve = try reserveIsWhole(files, options)
-      var pool = SparePool(files: files, options: options, spares: spares, hasReserve: hasReserve)
+      let hasReserve = try isReserveValid(files, options)
+      var pool = SpareSegmentPool(
+        files: files, options: options, spares: spares, hasReserve: hasReserve)
       if !pool.restoreReserve() { notes.append(.reserveMissing) }
       return pool
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
   }
 
-  private static func reserveIsWhole(
+  private static func isReserveValid(
     _ files: Files, _ options: LogOptions
-  ) throws(FileFault) -> Bool {
+  ) throws(FileSystemError) -> Bool {
     guard try files.exists(OnDiskFormat.reserveFile) else { return false }
     let file = try files.open(OnDiskFormat.reserveFile)
     guard try file.size() == options.reserveSize else { return false }
-    // Release 67a7e5d wrote zeros.
+    // Release 67a7e5d filled the reserve with zeros, which take no space on compressing file
+    // systems.
     let beginning = try file.read(1 << 10, at: 0)
     return beginning.isEmpty || beginning.contains { $0 != 0 }
   }

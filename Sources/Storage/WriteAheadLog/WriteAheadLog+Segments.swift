@@ -2,99 +2,99 @@ internal import Determinism
 public import RaftTypes
 
 extension WriteAheadLog {
-  /// Work for another thread: call `SpareOrder.carryOut` there, then `ended` here, before asking
-  /// for the next. Nil when there is nothing to do.
+  /// Returns the next background job, or nil if there is none. Run `SpareSegmentJob.carryOut` on
+  /// another thread, then call `ended` before requesting the next job.
   ///
-  /// Files that nobody needs come first, then a spare segment when there is none. Without such a
-  /// thread the files stay, and an append makes the next segment itself and waits for it.
-  public func orderSpare() -> SpareOrder? { orderClearing() ?? orderNewSpare() }
+  /// Obsolete files are cleaned up first, then a spare segment is created if there is none. If no
+  /// jobs are run, obsolete files remain and `append` creates segments synchronously.
+  public func orderSpare() -> SpareSegmentJob? { nextCleanupJob() ?? nextPreallocationJob() }
 
-  func orderClearing() -> SpareOrder? { spares.orderClearing() }
+  func nextCleanupJob() -> SpareSegmentJob? { spares.nextCleanupJob() }
 
-  private func orderNewSpare() -> SpareOrder? {
-    guard spares.spares.isEmpty, spares.restoreReserve(beside: options.segmentSize) else {
+  private func nextPreallocationJob() -> SpareSegmentJob? {
+    guard spares.spares.isEmpty, spares.restoreReserve(leavingFree: options.segmentSize) else {
       return nil
     }
-    return spares.order()
+    return spares.makeJob()
   }
 
-  /// Reports the result of an order. One that failed is given again if it is still needed.
-  public func ended(_ order: SpareOrder, isDone: Bool) { spares.ended(order, isDone: isDone) }
+  /// Reports the result of a job. A failed job is issued again if it is still needed.
+  public func ended(_ job: SpareSegmentJob, isDone: Bool) {
+    spares.jobFinished(job, succeeded: isDone)
+  }
 
-  /// Syncs the current segment and goes on in a new one that has room for `piece`.
-  func roll(for piece: RecordPiece) throws(LogFault) {
-    try syncGroup()
-    try startSegment(stored: piece.size, base: last, previous: group.chain, isReset: false)
+  /// Syncs the current segment and starts a new one that is large enough for `chunk`.
+  func rotate(for chunk: RecordChunk) throws(LogError) {
+    try syncBatch()
+    try startSegment(stored: chunk.size, base: last, previous: batch.chain, isReset: false)
   }
 
   /// Continues in a new segment, because the last sector of this one cannot be read.
-  func leaveSegment() throws(LogFault) {
-    try startSegment(stored: 0, base: last, previous: group.chain, isReset: false)
+  func abandonSegment() throws(LogError) {
+    try startSegment(stored: 0, base: last, previous: batch.chain, isReset: false)
   }
 
-  // The next segment was reserved before, so there is room, except on file systems that need space
-  // to overwrite. A half-finished change of segments cannot be undone, so a full disk here poisons
-  // the log.
-  private func syncGroup() throws(LogFault) {
-    guard !group.isEmpty else { return }
-    try poisoning { () throws(FileFault) in
-      try group.write(to: file)
+  // The next segment is already reserved, so only copy-on-write file systems can run out of space
+  // here. A partial rotation cannot be undone, so a full disk is fatal for the log.
+  private func syncBatch() throws(LogError) {
+    guard !batch.isEmpty else { return }
+    try poisonOnFailure { () throws(FileSystemError) in
+      try batch.write(to: file)
       try file.sync()
     }
-    group.finish()
+    batch.finish()
     durable = last
   }
 
   private func startSegment(
     stored: Int, base: LogPosition, previous: UInt32, isReset: Bool
-  ) throws(LogFault) {
+  ) throws(LogError) {
     let size = OnDiskFormat.segmentSize(nominal: options.segmentSize, stored: stored)
     try spares.reserve([size])
     guard let spare = spares.take(size) else { preconditionFailure("no spare of \(size) bytes") }
     let header = SegmentHeader(
       sequence: segments[segments.count - 1].sequence + 1, disk: identity, size: spare.size,
       base: base, previous: previous, isReset: isReset)
-    file = try poisoning { () throws(FileFault) in
+    file = try poisonOnFailure { () throws(FileSystemError) in
       try SegmentHeader.install(header, in: files, spare: spare.path)
     }
     segments.append(
-      LogSegment(sequence: header.sequence, size: header.size, highest: base.index))
-    group = RecordGroup(
+      LogSegment(sequence: header.sequence, size: header.size, highestIndex: base.index))
+    batch = RecordBatch(
       sequence: header.sequence, start: OnDiskFormat.firstRecord, chain: previous,
-      packer: group.packer)
+      compressor: batch.compressor)
   }
 
-  /// Gives up the segments with nothing above `index`. Orders remove or recycle the files; after a
-  /// crash before that the log is longer than it must be. The log that the older of the two
-  /// snapshots needs always stays: both replace the newest should it be damaged (pitfall 35). With
-  /// fewer than two snapshots nothing is given up.
-  /// - Returns: whether any segment was.
+  /// Drops the segments that have no entry above `index`. Background jobs remove or recycle the
+  /// files; a crash before that only leaves a longer log. Entries after the older of the two
+  /// snapshots are always kept, as a fallback in case the newer one is corrupt (pitfall 35).
+  /// Nothing is compacted with fewer than two snapshots.
+  /// - Returns: whether any segment was dropped.
   @discardableResult
-  public func compact(through index: LogIndex) throws(LogFault) -> Bool {
-    try refuseIfPoisoned()
+  public func compact(through index: LogIndex) throws(LogError) -> Bool {
+    try rejectIfPoisoned()
     let limit = min(index, snapshots.count < 2 ? .zero : snapshots[1].descriptor.position.index)
     let before = segments.count
-    while segments.count > 1, segments[0].highest <= limit { dropOldest() }
+    while segments.count > 1, segments[0].highestIndex <= limit { dropOldest() }
     return segments.count < before
   }
 
-  /// Discards the whole log, durably, also entries that contradict the snapshot (§7, pitfall 32);
-  /// the log then ends at the snapshot. Call it for a received snapshot, after `adopt`. Throws
-  /// `.diskFull` with the log as it was.
-  /// - Precondition: `snapshot`, or a newer one, is on the disk. A newer one may have been adopted
-  ///   meanwhile; its own reset follows, and should a crash come first, recovery replaces this log
-  ///   by it.
-  public func reset(to snapshot: SnapshotDescriptor) throws(LogFault) {
-    try refuseIfPoisoned()
+  /// Durably discards the whole log, including entries that conflict with the snapshot (Raft §7,
+  /// pitfall 32), so that the log ends at the snapshot. Call after `adopt` for a received snapshot.
+  /// `.diskFull` leaves the log unchanged.
+  /// - Precondition: `snapshot` or a newer one is on disk. A newer one is followed by its own
+  ///   reset, which recovery performs if the node crashes first.
+  public func reset(to snapshot: SnapshotDescriptor) throws(LogError) {
+    try rejectIfPoisoned()
     precondition(
       snapshots.contains { $0.descriptor.position.index >= snapshot.position.index },
       "reset to \(snapshot.position), the newest snapshot is \(snapshots.first?.path ?? "none")")
-    try restart(behind: snapshot.position)
+    try restart(after: snapshot.position)
   }
 
   /// Discards the log, durably, and begins again after `position`, which a snapshot on the disk
   /// covers, damaged or not.
-  func restart(behind position: LogPosition) throws(LogFault) {
+  func restart(after position: LogPosition) throws(LogError) {
     try startSegment(stored: 0, base: position, previous: 0, isReset: true)
     last = position
     durable = last
@@ -102,30 +102,30 @@ extension WriteAheadLog {
     while segments.count > 1 { dropOldest() }
   }
 
-  /// The same at a start. On a full disk it uses the room of segments below `position`, which are
-  /// void. Only of those, so that a crash meanwhile leaves no hole between the snapshot and the
-  /// log.
-  func restartInItsOwnRoom(behind position: LogPosition) throws(LogFault) {
-    do throws(LogFault) {
-      return try restart(behind: position)
+  /// Like `restart`, for use at startup. On a full disk it reuses the space of segments at or below
+  /// `position`. Later segments are kept, so that a crash leaves no gap between the snapshot and
+  /// the log.
+  func restartReclaimingSpace(after position: LogPosition) throws(LogError) {
+    do throws(LogError) {
+      return try restart(after: position)
     } catch {
       guard case .diskFull = error else { throw error }
     }
-    if segments.count > 1, segments[0].highest <= position.index { dropOldest() }
+    if segments.count > 1, segments[0].highestIndex <= position.index { dropOldest() }
     do {
-      while let order = orderClearing() {
-        try order.carryOut(on: files)
-        ended(order, isDone: true)
+      while let job = nextCleanupJob() {
+        try job.carryOut(on: files)
+        ended(job, isDone: true)
       }
     } catch {
-      throw LogFault(error)
+      throw LogError(error)
     }
-    try restart(behind: position)
+    try restart(after: position)
   }
 
   func dropOldest() {
     let oldest = segments.removeFirst()
-    spares.giveUp(segment: oldest.path, size: oldest.size)
+    spares.retire(segment: oldest.path, size: oldest.size)
   }
 }
 
@@ -134,7 +134,7 @@ extension SegmentHeader {
   /// durable.
   static func install<Files: FileSystem>(
     _ header: SegmentHeader, in files: Files, spare: String
-  ) throws(FileFault) -> Files.File {
+  ) throws(FileSystemError) -> Files.File {
     let file = try files.open(spare)
     try file.write(header.encodedTwice()[...], at: 0)
     try file.sync()

@@ -4,8 +4,8 @@ import Testing
 extension EndToEnd {
   @Suite("Replacing a service address from a script")
   struct AddressReplacementTests {
-    private func run(_ line: String, _ cluster: Cluster) async throws -> Cluster.Run {
-      try await cluster.kvctl(line.split(separator: " ").map(String.init) + cluster.connection)
+    private func run(_ line: String, _ cluster: Cluster) async throws -> Cluster.CommandResult {
+      try await cluster.kvctl(line.split(separator: " ").map(String.init) + cluster.clientFlags)
     }
 
     private static let shop = "balancer add shop 10.0.0.50:80 --backends 10.0.0.4:81"

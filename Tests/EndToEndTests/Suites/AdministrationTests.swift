@@ -25,7 +25,7 @@ extension EndToEnd {
         #expect(status.isEnabled && status.user == "ann")
         try await ann.put("shop/1", "x")
 
-        cluster.logIn(Cluster.Login(user: "root", password: "top secret"))
+        cluster.logIn(Cluster.Credentials(user: "root", password: "top secret"))
         let lease = try await cluster.client.grantLease(.seconds(600)).id
         try await cluster.client.put("hidden", "x", lease: lease)
         #expect(try await ann.leaseTimeToLive(lease)?.duration == .seconds(600))
@@ -81,7 +81,7 @@ extension EndToEnd {
       }
     }
 
-    @Test("data does not control kvctl's terminal, and kvctl does")
+    @Test("kvctl escapes terminal control sequences in data, but not its own")
     func terminal() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         let text = "a\u{1b}]0;b\u{7}\u{9b}"
@@ -100,9 +100,9 @@ extension EndToEnd {
           (["get", "k", "-o", "json"], #"a\u001b]0;b\u0007\u009b"#), (["top"], "\u{1b}[J"),
         ] {
           let run = try ChildProcess(
-            try #require(Programs.found).kvctl, command + cluster.connection, output: tty,
+            try #require(BinaryPaths.current).kvctl, command + cluster.clientFlags, output: tty,
             errors: "/dev/null")
-          defer { run.end() }
+          defer { run.killAndWait() }
           var (shown, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 4096))
           _ = try await eventually("kvctl \(command) prints \(expected.debugDescription)") {
             let count = read(master, &buffer, buffer.count)

@@ -7,19 +7,21 @@ extension EndToEnd {
   struct BackupDirectoryTests {
     /// Starts node 1 with backups, and waits for the first snapshot.
     private func start(_ cluster: Cluster, command: String? = nil) async throws -> String {
-      let (backups, program) = (cluster.folder.path + "/backups", cluster.folder.path + "/program")
+      let (backups, program) = (
+        cluster.scratch.path + "/backups", cluster.scratch.path + "/program"
+      )
       var flags = ["--backup-to", backups]
       if let command {
-        try Folder.write(
-          Array("#!/bin/sh\ncd \(cluster.folder.path)\n\(command)\n".utf8), to: program)
+        try TestDirectory.write(
+          Array("#!/bin/sh\ncd \(cluster.scratch.path)\n\(command)\n".utf8), to: program)
         chmod(program, 0o755)
         flags += ["--backup-command", program]
       }
       try await cluster.create()
       try cluster.start(1, flags)
-      try await cluster.serves()
+      try await cluster.waitUntilServing()
       _ = try await eventually("there is a snapshot") {
-        Folder.names(in: backups).first { $0.hasSuffix(".snapshot") }
+        TestDirectory.names(in: backups).first { $0.hasSuffix(".snapshot") }
       }
       return backups
     }
@@ -28,8 +30,8 @@ extension EndToEnd {
       _ = try await eventually("it is second \(second)") { time(nil) >= second ? true : nil }
     }
 
-    /// As `--at` takes it.
-    private func text(_ second: time_t) -> String {
+    /// Formats a Unix time as an argument for `--at`.
+    private func timestamp(_ second: time_t) -> String {
       var (second, date, buffer) = (second, tm(), [CChar](repeating: 0, count: 32))
       gmtime_r(&second, &date)
       let length = strftime(&buffer, buffer.count, "%F %TZ", &date)
@@ -39,16 +41,16 @@ extension EndToEnd {
     @Test("a restore probes members that joined after the snapshot or the requested time")
     func laterMember() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let (backups, root) = (try await start(cluster), cluster.folder.path)
+        let (backups, root) = (try await start(cluster), cluster.scratch.path)
         let before = time(nil)
         try await wait(untilSecond: before + 1)
         try await cluster.startEmpty(2)
-        try #require(try await cluster.add(2, "--learner").code == 0)
+        try #require(try await cluster.addMember(2, "--learner").code == 0)
         #expect(try await cluster.stop(1) == .exit(0))
         _ = try await cluster.kvctl(["restore", backups, "--file", root + "/saved"])
         // Under systemd, setup would install a service on this machine.
         guard access("/run/systemd/system", F_OK) != 0 else { return }
-        for source in [[backups], [backups, "--at", text(before)], [root + "/saved"]] {
+        for source in [[backups], [backups, "--at", timestamp(before)], [root + "/saved"]] {
           let run = try await cluster.kvctl(
             [
               "setup", "--plain", "--host", cluster.host, "--networks", "none", "--config",
@@ -68,9 +70,9 @@ extension EndToEnd {
     func withoutKeys(_ command: [String]) async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         let backups = try await start(cluster)
-        let added = try await cluster.kvctl(command + cluster.connection)
+        let added = try await cluster.kvctl(command + cluster.clientFlags)
         #expect(try await cluster.stop(1) == .exit(0))
-        Folder.remove(cluster.data)
+        TestDirectory.remove(cluster.data)
         _ = try await start(cluster)
         try await cluster.client.put("a", "1")
         #expect(try await cluster.stop(1) == .exit(0))
@@ -86,11 +88,11 @@ extension EndToEnd {
           cluster,
           command: "mkdir hung && exec sleep 60\nmkdir failed && exit 1\ncp -r \"$1\"/. copy")
         _ = try await eventually("the command runs") {
-          Folder.names(in: cluster.folder.path).first { $0 == "hung" }
+          TestDirectory.names(in: cluster.scratch.path).first { $0 == "hung" }
         }
         try await cluster.client.put("last", "x")
         #expect(try await cluster.stop(1) == .exit(0))
-        let restored = try await cluster.kvctl(["restore", cluster.folder.path + "/copy"])
+        let restored = try await cluster.kvctl(["restore", cluster.scratch.path + "/copy"])
         #expect(restored.output.hasPrefix("1 key at"), "\(restored.errors)")
       }
     }
@@ -103,10 +105,10 @@ extension EndToEnd {
         try #require(rename(backups, backups + ".old") == 0 && mkdir(backups, 0o700) == 0)
         try await cluster.client.put("b", "2")
         #expect(try await cluster.stop(1) == .exit(0))
-        let kvctl = try #require(Programs.found).kvctl
+        let kvctl = try #require(BinaryPaths.current).kvctl
         let script = "\(kvctl) restore backups --file - | cat >got; \(kvctl) snapshot verify got"
         let run = try await cluster.run(
-          "/bin/bash", ["-eo", "pipefail", "-c", "cd \(cluster.folder.path); \(script)"])
+          "/bin/bash", ["-eo", "pipefail", "-c", "cd \(cluster.scratch.path); \(script)"])
         #expect(run.code == 0 && run.output.contains(" 2 keys "), "\(run.errors)")
       }
     }
@@ -119,18 +121,18 @@ extension EndToEnd {
         try await cluster.client.put("a", "1")
         let second = time(nil)
         try await wait(untilSecond: second + 1)
-        let early = try await cluster.kvctl(["restore", backups, "--at", text(second)])
+        let early = try await cluster.kvctl(["restore", backups, "--at", timestamp(second)])
         #expect(early.output.hasPrefix("1 key at"), "\(early.errors)")
         #expect(try await cluster.stop(1) == .exit(0))
         try cluster.start(1)
-        try await cluster.serves()
-        for name in Folder.names(in: backups) where name.hasSuffix(".log") {
+        try await cluster.waitUntilServing()
+        for name in TestDirectory.names(in: backups) where name.hasSuffix(".log") {
           unlink("\(backups)/\(name)")
         }
-        let refused = try await cluster.ctl("restore", backups, "--prefix", "a")
-        #expect(refused.code == 1 && refused.errors.contains("are missing"))
+        let rejected = try await cluster.ctl("restore", backups, "--prefix", "a")
+        #expect(rejected.code == 1 && rejected.errors.contains("are missing"))
         #expect(try await cluster.client.get("a") != nil)
-        let last = try #require(refused.errors.split(separator: "'").dropFirst().first)
+        let last = try #require(rejected.errors.split(separator: "'").dropFirst().first)
         #expect(try await cluster.kvctl(["restore", backups, "--at", String(last)]).code == 0)
       }
     }
@@ -144,20 +146,21 @@ extension EndToEnd {
         try await wait(untilSecond: quiet + 3)
         #expect(try await cluster.stop(1) == .exit(0))
         try cluster.start(1)
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         try await cluster.client.put("a", "new")
-        let done = try await cluster.ctl("restore", backups, "--at", text(quiet), "--prefix", "a")
+        let done = try await cluster.ctl(
+          "restore", backups, "--at", timestamp(quiet), "--prefix", "a")
         #expect(done.code == 0 && done.errors.isEmpty, "\(done.errors)")
         #expect(try await cluster.client.get("a")?.valueText == "old")
 
-        // As in a directory of a release, which has no heartbeats.
-        for name in Folder.names(in: backups) where name.hasSuffix(".heartbeat") {
+        // Simulate a directory from an earlier release, which has no heartbeat files.
+        for name in TestDirectory.names(in: backups) where name.hasSuffix(".heartbeat") {
           unlink("\(backups)/\(name)")
         }
-        let now = text(time(nil))
-        for mode in [[], ["--prefix", "a"] + cluster.connection] {
-          let refused = try await cluster.kvctl(["restore", backups, "--at", now] + mode)
-          #expect(refused.code == 1 && refused.errors.contains("the backups end at"))
+        let now = timestamp(time(nil))
+        for mode in [[], ["--prefix", "a"] + cluster.clientFlags] {
+          let rejected = try await cluster.kvctl(["restore", backups, "--at", now] + mode)
+          #expect(rejected.code == 1 && rejected.errors.contains("the backups end at"))
         }
       }
     }

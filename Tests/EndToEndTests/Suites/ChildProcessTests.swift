@@ -14,18 +14,20 @@ extension EndToEnd {
 
       """
 
-    private func begin(
-      _ cluster: Cluster, _ words: [String], then script: String
-    ) async throws -> (run: Cluster.Started, daemon: pid_t) {
-      let file = "\(cluster.folder.path)/pid\(cluster.nextRun())"
-      let run = try cluster.begin(
-        try #require(Programs.found).kvctl,
-        words + cluster.connection + ["--", "sh", "-c", Self.daemon + script, file])
-      return (run, try await eventually("the daemon runs") { pid_t(Folder.text(file).dropLast()) })
+    private func launch(
+      _ cluster: Cluster, _ arguments: [String], then script: String
+    ) async throws -> (run: Cluster.RunningCommand, daemon: pid_t) {
+      let file = "\(cluster.scratch.path)/pid\(cluster.nextRun())"
+      let run = try cluster.launch(
+        try #require(BinaryPaths.current).kvctl,
+        arguments + cluster.clientFlags + ["--", "sh", "-c", Self.daemon + script, file])
+      return (
+        run, try await eventually("the daemon runs") { pid_t(TestDirectory.text(file).dropLast()) }
+      )
     }
 
     private func isRunning(_ pid: pid_t) -> Bool {
-      let stat = Folder.text("/proc/\(pid)/stat")
+      let stat = TestDirectory.text("/proc/\(pid)/stat")
       return !stat.isEmpty && !stat.contains(") Z ")
     }
 
@@ -33,11 +35,11 @@ extension EndToEnd {
     func beforeTheNextHolder() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         try await withThrowingTaskGroup { group in
-          // 0: the command exits by itself.
+          // Signal 0 stands for a command that exits by itself.
           for number in [0, SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGKILL, SIGSTOP] {
             group.addTask {
               let name = "lock\(number)"
-              let (run, daemon) = try await begin(
+              let (run, daemon) = try await launch(
                 cluster,
                 [number == SIGINT ? "elect" : "lock", name]
                   + (number == SIGINT ? ["me"] : []) + ["--ttl", "3s", "--kill-after", "4s"],
@@ -48,7 +50,7 @@ extension EndToEnd {
               guard number != SIGKILL else { return }
               run.process.signal(SIGCONT)
               let expected = number == 0 ? 7 : number == SIGSTOP ? 3 : 128 + number
-              #expect(try await run.process.waitUntilEnded() == .exit(expected))
+              #expect(try await run.process.waitForExit() == .exit(expected))
             }
           }
           try await group.waitForAll()
@@ -56,10 +58,10 @@ extension EndToEnd {
       }
     }
 
-    @Test("what a command leaves running may finish, and is not ended without a word")
-    func remains() async throws {
+    @Test("a command's leftover processes may finish, and terminating them is reported")
+    func leftoverProcesses() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let lock = ["lock", "l"] + cluster.connection
+        let lock = ["lock", "l"] + cluster.clientFlags
         let finished = try await cluster.kvctl(lock + ["--", "sh", "-c", "(sleep 1; echo all) &"])
         #expect(finished.code == 0 && finished.output == "all\n" && finished.errors.isEmpty)
         let ended = try await cluster.kvctl(
@@ -75,7 +77,7 @@ extension EndToEnd {
           trap 'echo reloaded' HUP; (sleep 1; echo worker) & kill -HUP $PPID; wait; wait; echo done
           """
         let run = try await cluster.kvctl(
-          ["elect", "e", "me", "--kill-after", "100ms"] + cluster.connection
+          ["elect", "e", "me", "--kill-after", "100ms"] + cluster.clientFlags
             + ["--", "sh", "-c", script])
         #expect(run.code == 0 && run.output == "reloaded\nworker\ndone\n", "\(run.errors)")
       }
@@ -85,9 +87,9 @@ extension EndToEnd {
     func lostUnnoticed() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         let run = try await cluster.kvctl(
-          ["lock", "l", "--ttl", "1m"] + cluster.connection
-            + ["--", try #require(Programs.found).kvctl, "del", "--prefix", "l/"]
-            + cluster.connection)
+          ["lock", "l", "--ttl", "1m"] + cluster.clientFlags
+            + ["--", try #require(BinaryPaths.current).kvctl, "del", "--prefix", "l/"]
+            + cluster.clientFlags)
         #expect(run.code == 3 && run.errors.contains("the lock was lost"), "\(run.errors)")
         #expect(try await cluster.ctl("lock", "").code == 2)
       }
@@ -97,29 +99,29 @@ extension EndToEnd {
     func escapedKey() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         try await cluster.client.put(Array(#"a\tb"#.utf8)[...] + [0xff, 0], [0x76])
-        let kvctl = try #require(Programs.found).kvctl
-        let get = ([kvctl, "get", #""$QUOIN_KEY_ESCAPED""#] + cluster.connection)
-        let run = try cluster.begin(
+        let kvctl = try #require(BinaryPaths.current).kvctl
+        let get = ([kvctl, "get", #""$QUOIN_KEY_ESCAPED""#] + cluster.clientFlags)
+        let run = try cluster.launch(
           kvctl,
-          ["watch", "a", "--prefix", "--from", "1"] + cluster.connection
+          ["watch", "a", "--prefix", "--from", "1"] + cluster.clientFlags
             + ["--", "sh", "-c", get.joined(separator: " ") + "; echo .; kill $PPID"])
-        _ = try await run.process.waitUntilEnded()
-        #expect(Folder.text(run.files + ".out").hasPrefix("v"))
+        _ = try await run.process.waitForExit()
+        #expect(TestDirectory.text(run.outputPrefix + ".out").hasPrefix("v"))
       }
     }
 
     @Test("without renewals, SIGTERM and then SIGKILL come before the lease can expire")
     func unrenewed() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let note = cluster.folder.path + "/terminated"
-        let (run, daemon) = try await begin(
+        let markerFile = cluster.scratch.path + "/terminated"
+        let (run, daemon) = try await launch(
           cluster, ["lock", "l", "--ttl", "3s", "--timeout", "500ms"],
-          then: "trap 'echo yes > \(note)' TERM; sleep 60 & wait; sleep 60")
+          then: "trap 'echo yes > \(markerFile)' TERM; sleep 60 & wait; sleep 60")
         try cluster.kill(1)
         let expiry = ContinuousClock.now + .seconds(3)
         try await Task.sleep(until: expiry)
         #expect(!isRunning(daemon))
-        #expect(Folder.text(note) == "yes\n")
+        #expect(TestDirectory.text(markerFile) == "yes\n")
         #expect(try await run.finish().code == 3)
       }
     }
@@ -128,13 +130,13 @@ extension EndToEnd {
     func watch() async throws {
       try await Cluster.use(nodes: 1) { cluster in
         try await cluster.client.put("k", "v")
-        // Repeated, because the way it ends depends on the thread that notices the signal.
+        // Repeat the test, because the exit path depends on which thread handles the signal.
         for _ in 1...15 {
-          let (run, daemon) = try await begin(
+          let (run, daemon) = try await launch(
             cluster, ["watch", "k", "--from", "1", "--kill-after", "100ms"], then: "true")
           run.process.signal(SIGTERM)
-          let ending = try await run.process.waitUntilEnded()
-          #expect(ending == .signal(SIGTERM))
+          let exitStatus = try await run.process.waitForExit()
+          #expect(exitStatus == .signal(SIGTERM))
           #expect(!isRunning(daemon))
         }
       }
@@ -148,49 +150,50 @@ extension EndToEnd {
         defer { for end in [master, slave] { close(end) } }
         for end in [master, slave] { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
         let tty = String(cString: try #require(ttyname(slave)))
-        let (job, log) = (cluster.folder.path + "/job", cluster.folder.path + "/log")
+        let (job, log) = (cluster.scratch.path + "/job", cluster.scratch.path + "/log")
         let script = """
           trap 'echo interrupted >> \(log)' INT
           echo $$ > \(log).pid
           until [ "$line" = end ]; do read line && echo "$line" >> \(log); done
           """
-        try Folder.write(Array(script.utf8), to: job)
-        let shell = try cluster.begin(
+        try TestDirectory.write(Array(script.utf8), to: job)
+        let shell = try cluster.launch(
           "/usr/bin/setsid",
           ["sh", "-c", "HISTFILE= exec bash --norc --noediting -i <>\(tty) >&0 2>&0"])
-        defer { shell.process.end() }
+        defer { shell.process.killAndWait() }
         func type(_ keys: String, until done: () -> Bool) async throws {
           #expect(write(master, keys, keys.utf8.count) == keys.utf8.count)
           _ = try await eventually("\(keys.debugDescription) has effect") { done() ? true : nil }
         }
         func isStopped() -> Bool {
-          Folder.text("/proc/\(Folder.text(log + ".pid").dropLast())/stat").contains(") T ")
+          TestDirectory.text("/proc/\(TestDirectory.text(log + ".pid").dropLast())/stat").contains(
+            ") T ")
         }
-        let lock = [try #require(Programs.found).kvctl, "lock", "l"] + cluster.connection
+        let lock = [try #require(BinaryPaths.current).kvctl, "lock", "l"] + cluster.clientFlags
         try await type(lock.joined(separator: " ") + " -- sh \(job)\n") {
-          !Folder.text(log + ".pid").isEmpty
+          !TestDirectory.text(log + ".pid").isEmpty
         }
-        try await type("one\n") { Folder.text(log) == "one\n" }
-        try await type("\u{3}") { Folder.text(log) == "one\ninterrupted\n" }
+        try await type("one\n") { TestDirectory.text(log) == "one\n" }
+        try await type("\u{3}") { TestDirectory.text(log) == "one\ninterrupted\n" }
         try await type("\u{1a}", until: isStopped)
         try await type("fg; echo status $? >> \(log)\n") { !isStopped() }
-        try await type("end\n") { Folder.text(log) == "one\ninterrupted\nend\nstatus 0\n" }
+        try await type("end\n") { TestDirectory.text(log) == "one\ninterrupted\nend\nstatus 0\n" }
       }
     }
 
     @Test("backup.command inherits none of the node's sockets")
     func sockets() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let path = cluster.folder.path
+        let path = cluster.scratch.path
         let script = "#!/bin/sh\nls -l /proc/self/fd > \(path)/new; mv \(path)/new \(path)/seen\n"
-        try Folder.write(Array(script.utf8), to: path + "/copy")
+        try TestDirectory.write(Array(script.utf8), to: path + "/copy")
         chmod(path + "/copy", 0o755)
         try await cluster.create()
         try cluster.start(1, ["--backup-to", path + "/b", "--backup-command", path + "/copy"])
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         try await cluster.client.put("k", "v")
-        _ = try await eventually("the program has run") { Folder.text(path + "/seen").first }
-        #expect(!Folder.text(path + "/seen").contains("socket:"))
+        _ = try await eventually("the program has run") { TestDirectory.text(path + "/seen").first }
+        #expect(!TestDirectory.text(path + "/seen").contains("socket:"))
       }
     }
   }

@@ -5,16 +5,18 @@ import Synchronization
 import Testing
 
 extension EndToEnd {
-  @Suite("Programs that work together")
+  @Suite("Watches, counters and locks")
   struct CoordinationTests {
-    @Test("a watch hears every change once, in order, while leader after leader dies")
+    @Test("a watch receives every change once, in order, across leader crashes")
     func watch() async throws {
       try await Cluster.use { cluster in
-        let heard = Mutex<[String]>([])
+        let received = Mutex<[String]>([])
         let watching = Task {
-          // Through the address: its connection dies with each leader.
+          // The watch uses the VIP, so each leader crash breaks its connection.
           for try await change in cluster.client.watch(.prefix("w/"), from: Revision(1)) {
-            heard.withLock { $0 += change.events.map { "\(change.revision.number) \($0.keyText)" } }
+            received.withLock {
+              $0 += change.events.map { "\(change.revision.number) \($0.keyText)" }
+            }
           }
         }
         defer { watching.cancel() }
@@ -25,18 +27,18 @@ extension EndToEnd {
             try cluster.kill(leader)
             try cluster.start(leader)
           }
-          let answer = try await cluster.client.put("w/\(number)", "x")
-          written.append("\(answer.revision.number) w/\(number)")
+          let response = try await cluster.client.put("w/\(number)", "x")
+          written.append("\(response.revision.number) w/\(number)")
         }
         _ = try await eventually("the watch has heard everything") {
-          heard.withLock { $0.count } >= written.count ? true : nil
+          received.withLock { $0.count } >= written.count ? true : nil
         }
-        #expect(heard.withLock { $0 } == written)
+        #expect(received.withLock { $0 } == written)
       }
     }
 
-    @Test("what is added is added once, however often a leader dies before it answers")
-    func once() async throws {
+    @Test("increments are applied exactly once across leader crashes")
+    func exactlyOnce() async throws {
       try await Cluster.use { cluster in
         let client = cluster.client
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -58,13 +60,13 @@ extension EndToEnd {
       }
     }
 
-    @Test("a lock outlives the leader, keeps others out, and goes from one to the next")
+    @Test("a lock survives a leader crash, excludes others, and passes to the next waiter")
     func lock() async throws {
       try await Cluster.use { cluster in
         let first = try await cluster.client.lock("l", LockRequest(timeToLive: .seconds(5)))
         let leader = try await cluster.leader()
         try cluster.kill(leader)
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         #expect(first.isHeld)
         await #expect(throws: ClientError.self) { try await cluster.client.lock("l") }
         try await cluster.client.put("k", "mine", holding: first.proof)
@@ -81,89 +83,89 @@ extension EndToEnd {
       }
     }
 
-    @Test("who waits for a lock keeps the place when the node dies")
-    func place() async throws {
+    @Test("a lock waiter keeps its queue position when its node crashes")
+    func queuePosition() async throws {
       try await Cluster.use { cluster in
-        let wish = LockRequest(timeToLive: .seconds(60), wait: .seconds(30))
-        let first = try await cluster.client.lock("l", wish)
-        async let waiting = cluster.client.lock("l", wish)
+        let request = LockRequest(timeToLive: .seconds(60), wait: .seconds(30))
+        let first = try await cluster.client.lock("l", request)
+        async let waiting = cluster.client.lock("l", request)
         _ = try await eventually("the second one waits") {
-          try await cluster.everything("l/").count == 2 ? true : nil
+          try await cluster.readAll("l/").count == 2 ? true : nil
         }
         try cluster.kill(try await cluster.leader())
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         try await first.release()
         let second = try await waiting
         #expect(second.token.number == first.token.number + 1)
       }
     }
 
-    @Test("kvctl lock passes on how its command ended, and ends it when the lock is lost")
+    @Test("kvctl lock returns its command's exit status, and stops it when the lock is lost")
     func command() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let options = ["lock", "l", "--ttl", "2s"] + cluster.connection
+        let options = ["lock", "l", "--ttl", "2s"] + cluster.clientFlags
         #expect(try await cluster.kvctl(options + ["--", "sh", "-c", "exit 7"]).code == 7)
 
-        let sleeper = try cluster.begin(
-          try #require(Programs.found).kvctl, options + ["--", "sleep", "60"])
+        let holder = try cluster.launch(
+          try #require(BinaryPaths.current).kvctl, options + ["--", "sleep", "60"])
         let lease = try await eventually("the lock is held") {
           try await cluster.client.page(RangeQuery(range: .prefix("l/"))).items.first?.lease
         }
         try await cluster.client.revokeLease(lease)
-        let ended = try await sleeper.finish()
+        let ended = try await holder.finish()
         #expect(ended.code == 3)
-        #expect(ended.isOneLineOfErrors)
+        #expect(ended.hasOneErrorLine)
       }
     }
 
-    @Test("kvctl lock says why it ended its command while the cluster was silent")
-    func silentCluster() async throws {
+    @Test("kvctl lock reports why it stopped its command when the cluster is unreachable")
+    func unreachableCluster() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let file = cluster.folder.path + "/runs"
-        let sleeper = try cluster.begin(
-          try #require(Programs.found).kvctl,
-          ["lock", "l", "--ttl", "2s"] + cluster.connection
+        let file = cluster.scratch.path + "/runs"
+        let holder = try cluster.launch(
+          try #require(BinaryPaths.current).kvctl,
+          ["lock", "l", "--ttl", "2s"] + cluster.clientFlags
             + ["--", "sh", "-c", "echo yes > \(file); exec sleep 60"])
-        _ = try await eventually("the command runs") { Folder.text(file).first }
+        _ = try await eventually("the command runs") { TestDirectory.text(file).first }
         try cluster.kill(1)
-        let ended = try await sleeper.finish()
-        #expect(ended.code == 3 && ended.isOneLineOfErrors)
+        let ended = try await holder.finish()
+        #expect(ended.code == 3 && ended.hasOneErrorLine)
       }
     }
 
-    @Test("a lock whose key somebody deletes is lost, and its command is ended")
-    func deletedPlace() async throws {
+    @Test("deleting a lock's key loses the lock and stops its command")
+    func deletedLockKey() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let options = ["lock", "l", "--ttl", "2s"] + cluster.connection
-        let program = try #require(Programs.found).kvctl
-        let sleeper = try cluster.begin(program, options + ["--", "sleep", "60"])
-        let place = try await eventually("the lock is held") {
+        let options = ["lock", "l", "--ttl", "2s"] + cluster.clientFlags
+        let program = try #require(BinaryPaths.current).kvctl
+        let holder = try cluster.launch(program, options + ["--", "sleep", "60"])
+        let lockKey = try await eventually("the lock is held") {
           try await cluster.client.page(RangeQuery(range: .prefix("l/"))).items.first?.key
         }
         #expect(try await cluster.kvctl(options + ["--wait", "0"]).code == 3)
-        try await cluster.client.delete(place)
-        #expect(try await sleeper.finish().code == 3)
+        try await cluster.client.delete(lockKey)
+        #expect(try await holder.finish().code == 3)
       }
     }
 
     @Test("the command of a kvctl lock that is killed dies with it")
     func killed() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let file = cluster.folder.path + "/pid"
-        let lock = try cluster.begin(
-          try #require(Programs.found).kvctl,
-          ["lock", "l"] + cluster.connection + [
+        let file = cluster.scratch.path + "/pid"
+        let lock = try cluster.launch(
+          try #require(BinaryPaths.current).kvctl,
+          ["lock", "l"] + cluster.clientFlags + [
             "--", "sh", "-c", "echo $$ > \(file); exec sleep 60",
           ])
         let pid = try await eventually("the command runs") {
-          pid_t(Folder.text(file).filter(\.isNumber))
+          pid_t(TestDirectory.text(file).filter(\.isNumber))
         }
-        lock.process.end()
+        lock.process.killAndWait()
         _ = try await eventually("the command has ended") { kill(pid, 0) != 0 ? true : nil }
       }
     }
 
-    @Test("who waits for a lock at a node that freezes gets it at another")
+    @Test("a lock waiter whose node freezes acquires the lock through another node")
     func frozenNode() async throws {
       try await Cluster.use { cluster in
         let first = try await cluster.client.lock("l", LockRequest(timeToLive: .seconds(5)))
@@ -187,18 +189,18 @@ extension EndToEnd {
       try await Cluster.use(nodes: 1) { cluster in
         try await cluster.client.put("a/1", "x y")
         try await cluster.client.delete("a/1")
-        let seen = cluster.folder.path + "/seen"
-        let watch = try cluster.begin(
-          try #require(Programs.found).kvctl,
-          ["watch", "a/", "--prefix", "--from", "1"] + cluster.connection + [
+        let seen = cluster.scratch.path + "/seen"
+        let watch = try cluster.launch(
+          try #require(BinaryPaths.current).kvctl,
+          ["watch", "a/", "--prefix", "--from", "1"] + cluster.clientFlags + [
             "--", "sh", "-c",
             "echo $QUOIN_REVISION $QUOIN_TYPE $QUOIN_KEY $QUOIN_VALUE $(cat) >> \(seen)",
           ])
-        defer { watch.process.end() }
+        defer { watch.process.killAndWait() }
         _ = try await eventually("both changes were told") {
-          Folder.text(seen).split(separator: "\n").count >= 2 ? true : nil
+          TestDirectory.text(seen).split(separator: "\n").count >= 2 ? true : nil
         }
-        #expect(Folder.text(seen) == "2 put a/1 x y x y\n3 delete a/1\n")
+        #expect(TestDirectory.text(seen) == "2 put a/1 x y x y\n3 delete a/1\n")
       }
     }
   }

@@ -5,7 +5,7 @@ extension EndToEnd {
   @Suite("Draining a node")
   struct DrainTests {
     @Test("only a member can be drained")
-    func stranger() async throws {
+    func nonMember() async throws {
       try await Cluster.use { cluster in
         let connection = try RawConnection(cluster.endpoint(1))
         for (node, status) in [(9, 400), (2, 200)] {

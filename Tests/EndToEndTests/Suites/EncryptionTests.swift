@@ -8,19 +8,19 @@ import Testing
 extension EndToEnd {
   @Suite("Encrypted connections")
   struct EncryptionTests {
-    @Test("a secure cluster serves TLS alone, says so to others, and follows a dead leader")
+    @Test("a secure cluster serves only TLS, explains that to plain clients, and fails over")
     func secure() async throws {
       try await Cluster.use(starting: false) { cluster in
-        let made = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
-        try #require(made.code == 0, "\(made.errors)")
+        let created = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
+        try #require(created.code == 0, "\(created.errors)")
         for id in cluster.ids { try cluster.start(id) }
         let client = try cluster.encryptedClient()
         try await client.put("greeting", "hello")
         #expect(try await client.get("greeting")?.valueText == "hello")
 
         let plain = cluster.client(at: cluster.endpoint(1), deadline: .seconds(2))
-        let refusal = await #expect(throws: ClientError.self) { try await plain.get("greeting") }
-        #expect(refusal?.message.contains("use https://") ?? false)
+        let rejection = await #expect(throws: ClientError.self) { try await plain.get("greeting") }
+        #expect(rejection?.message.contains("use https://") ?? false)
 
         let leader = try #require(try await client.status().leader)
         try cluster.kill(Int(leader.number))
@@ -33,37 +33,40 @@ extension EndToEnd {
     func earlyElection() async throws {
       try await Cluster.use(starting: false) { cluster in
         _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
-        // Its election timeout is 2 s or more, which leaves room for a busy machine.
+        // The wan profile's election timeout is at least 2 s, which leaves a margin on a busy
+        // machine.
         for id in cluster.ids { try cluster.start(id, ["--profile", "wan"]) }
         let client = try cluster.encryptedClient()
         let leader = try await eventually("all nodes follow one leader") {
           (try? await client.status()).flatMap { $0.canLose == 1 ? $0.leader : nil }
         }
         try await client.put("greeting", "hello")
-        let began = ContinuousClock.now
+        let startTime = ContinuousClock.now
         try cluster.kill(Int(leader.number))
         try await client.put("greeting", "again", ifUnknown: .sendAgain)
-        #expect(ContinuousClock.now - began < .milliseconds(1700))
+        #expect(ContinuousClock.now - startTime < .milliseconds(1700))
       }
     }
 
     @Test("kvctl finds the certificates of this machine's nodes by itself")
-    func nothingTyped() async throws {
+    func certificateDiscovery() async throws {
       try await Cluster.use(starting: false) { cluster in
         _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
         for id in cluster.ids { try cluster.start(id) }
         try await cluster.encryptedClient().put("greeting", "hello")
-        let places = cluster.endpoints.map(\.description).joined(separator: ",")
-        let got = try await cluster.kvctl(["get", "greeting", "--endpoints", places])
+        let addresses = cluster.endpoints.map(\.description).joined(separator: ",")
+        let got = try await cluster.kvctl(["get", "greeting", "--endpoints", addresses])
         #expect(got.code == 0, "\(got.errors)")
         #expect(got.output.hasPrefix("hello"))
-        // These turn to the addresses that the nodes tell.
+        // The commands below connect to the nodes' advertised addresses.
         _ = try await eventually("all nodes have met") {
           (try? await cluster.encryptedClient().status().canLose) == 1 ? true : nil
         }
-        for words in [["snapshot", "save", cluster.folder.path + "/saved"], ["leader", "move"]] {
-          let run = try await cluster.kvctl(words + ["--endpoints", places])
-          #expect(run.code == 0, "\(words): \(run.errors)")
+        for arguments in [
+          ["snapshot", "save", cluster.scratch.path + "/saved"], ["leader", "move"],
+        ] {
+          let run = try await cluster.kvctl(arguments + ["--endpoints", addresses])
+          #expect(run.code == 0, "\(arguments): \(run.errors)")
         }
       }
     }
@@ -74,13 +77,13 @@ extension EndToEnd {
         var endpoint = cluster.endpoint(1)
         endpoint.isSecure = true
         let client = cluster.client(at: endpoint, deadline: .seconds(2))
-        let refusal = await #expect(throws: ClientError.self) { try await client.get("greeting") }
-        #expect(refusal?.message.contains("use http://") ?? false, "\(refusal?.message ?? "")")
+        let rejection = await #expect(throws: ClientError.self) { try await client.get("greeting") }
+        #expect(rejection?.message.contains("use http://") ?? false, "\(rejection?.message ?? "")")
       }
     }
 
-    @Test("a plain cluster that runs is encrypted while it serves, and no request fails")
-    func changingOver() async throws {
+    @Test("a running cluster migrates to TLS without failing a request")
+    func onlineMigration() async throws {
       try await Cluster.use { cluster in
         try await cluster.client.put("greeting", "hello")
         let writer = Task {
@@ -104,17 +107,17 @@ extension EndToEnd {
       }
     }
 
-    @Test("another machine joins with one line, once")
+    @Test("another machine joins with a single-use token")
     func joining() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
         try cluster.start(1)
         let client = try cluster.encryptedClient()
         try await client.put("greeting", "hello")
-        let made = try await cluster.kvctl(["member", "token", "--data", cluster.data])
-        #expect(made.code == 0, "\(made.errors)")
-        let token = try #require(made.output.split(whereSeparator: \.isWhitespace).last)
-        let other = cluster.folder.path + "/other"
+        let created = try await cluster.kvctl(["member", "token", "--data", cluster.data])
+        #expect(created.code == 0, "\(created.errors)")
+        let token = try #require(created.output.split(whereSeparator: \.isWhitespace).last)
+        let other = cluster.scratch.path + "/other"
         let options = [
           "--host", cluster.host, "--client-port", "7482", "--peer-port", "7492", "--detach",
         ]
@@ -136,7 +139,7 @@ extension EndToEnd {
     func ownCertificate() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
-        let other = cluster.folder.path + "/other"
+        let other = cluster.scratch.path + "/other"
         // Another cluster's node has a certificate from a CA that this one does not know.
         _ = try await cluster.kvctl(["cluster", "init", "--secure", "--data", other + "-ca"])
         let tls = other + "-ca/n1/tls"
@@ -147,8 +150,8 @@ extension EndToEnd {
             "required",
           ])
         let token = try await eventually("a token is made") {
-          let made = try await cluster.kvctl(["member", "token", "--data", cluster.data])
-          return made.code == 0 ? made.output.split(whereSeparator: \.isWhitespace).last : nil
+          let created = try await cluster.kvctl(["member", "token", "--data", cluster.data])
+          return created.code == 0 ? created.output.split(whereSeparator: \.isWhitespace).last : nil
         }
         let joined = try await cluster.kvctl([
           "member", "join", String(token), "--data", other, "--host", cluster.host, "--client-port",
@@ -165,12 +168,12 @@ extension EndToEnd {
         _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
         for id in cluster.ids { try cluster.start(id) }
         try await cluster.encryptedClient().put("greeting", "hello")
-        let old = cluster.folder.path + "/old.pem"
+        let old = cluster.scratch.path + "/old.pem"
         try FileManager.default.copyItem(
           atPath: cluster.directory(1) + "/tls/authority.pem", toPath: old)
         let rotate = ["ca", "rotate", "--data", cluster.data]
-        let begun = try await cluster.kvctl(rotate)
-        try #require(begun.code == 0, "\(begun.errors)")
+        let started = try await cluster.kvctl(rotate)
+        try #require(started.code == 0, "\(started.errors)")
         #expect(try await cluster.ctl("get", "greeting", "--cacert", old).code == 0)
         let updated = try cluster.encryptedClient()
         let finished = try await cluster.kvctl(rotate + ["--finish"])
@@ -187,40 +190,42 @@ extension EndToEnd {
     }
 
     @Test("cluster up --secure makes a cluster that only root gets into, also after a restart")
-    func closed() async throws {
+    func rootOnly() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         let up = try await cluster.kvctl(
           ["cluster", "up", "--secure", "--detach"] + cluster.layout)
         _ = try await cluster.kvctl(["cluster", "down", "--data", cluster.data])
         #expect(up.code == 0, "\(up.errors)")
         try cluster.start(1)
-        let nobody = try cluster.encryptedClient()
-        let refusal = await #expect(throws: ClientError.self) { try await nobody.put("a", "1") }
-        #expect(refusal?.code == .unauthenticated)
-        let password = Folder.text(cluster.data + "/root-password").dropLast()
+        let anonymous = try cluster.encryptedClient()
+        let rejection = await #expect(throws: ClientError.self) {
+          try await anonymous.put("a", "1")
+        }
+        #expect(rejection?.code == .unauthenticated)
+        let password = TestDirectory.text(cluster.data + "/root-password").dropLast()
         let put = try await cluster.ctl("put", "a", "1", "--user", "root:\(password)")
         #expect(put.code == 0, "\(put.errors)")
         let wrong = try await cluster.ctl("status", "--user", "root:wrong")
         #expect(wrong.code != 0 && wrong.errors.contains("password"), "\(wrong.errors)")
         try cluster.kill(1)
-        let anew = try await cluster.kvctl(
+        let recreated = try await cluster.kvctl(
           ["cluster", "up", "--fresh", "--detach"] + cluster.layout)
         _ = try await cluster.kvctl(["cluster", "down", "--data", cluster.data])
-        #expect(anew.code == 0, "\(anew.errors)")
+        #expect(recreated.code == 0, "\(recreated.errors)")
       }
     }
   }
 }
 
 extension Cluster {
-  /// A client that trusts this cluster's authority alone.
+  /// Returns a client that trusts only this cluster's CA.
   func encryptedClient() throws -> KeyValueClient {
-    let places = endpoints.map { endpoint in
+    let addresses = endpoints.map { endpoint in
       var copy = endpoint
       copy.isSecure = true
       return copy
     }
-    var configuration = ClientConfiguration(endpoints: places, deadline: .seconds(20))
+    var configuration = ClientConfiguration(endpoints: addresses, deadline: .seconds(20))
     configuration.encryption.authority = try String(
       contentsOfFile: directory(1) + "/tls/authority.pem", encoding: .utf8)
     return KeyValueClient(configuration)

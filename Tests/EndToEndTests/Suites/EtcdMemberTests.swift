@@ -34,7 +34,7 @@ extension EndToEnd {
         let id = #"{"ID":\#(learner)}"#
         func demote() async throws {
           try #require(try await cluster.ctl("member", "demote", "\(learner)").code == 0)
-          try await cluster.settles(learner, as: .learner)
+          try await cluster.waitForMember(learner, as: .learner)
         }
         try await demote()
         let promoted = try await eventually("the learner is in sync") { () -> String? in
@@ -65,9 +65,9 @@ extension EndToEnd {
           "cluster", "init", "--data", cluster.data, "--host", cluster.host, "--vip", "none",
         ])
         for id in 1...2 { try cluster.start(id, ["--memory-limit", "512MiB"]) }
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         try cluster.start(3, ["--node-witness", "on"])
-        try await cluster.comesToLose(1)
+        try await cluster.waitForFaultTolerance(1)
         let status = try post("maintenance/status", "{}", at: cluster.endpoint(1))
         #expect(status.contains(#""dbSizeQuota":"536870912""#))
         let moved = try post(

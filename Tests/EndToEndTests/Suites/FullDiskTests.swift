@@ -6,7 +6,7 @@ import RaftTypes
 import Testing
 
 extension EndToEnd {
-  @Suite("Disks fill up", .enabled(if: SmallDisk.isPossible, "only root may mount a small disk"))
+  @Suite("Full disks", .enabled(if: TmpfsDisk.isSupported, "only root may mount a small disk"))
   struct FullDiskTests {
     @Test("pitfall 51: a follower without space is left behind, and recovers when space returns")
     func follower() async throws {
@@ -14,34 +14,34 @@ extension EndToEnd {
         if try await cluster.leader() == 1 {
           #expect(try await cluster.ctl("leader", "move", "--to", "2").code == 0)
         }
-        let notes = try await fill(cluster, "f")
-        #expect(notes.failures.isEmpty, "\(notes.failures)")
-        try await refusesForSpace(cluster)
+        let results = try await fill(cluster, "f")
+        #expect(results.failures.isEmpty, "\(results.failures)")
+        try await waitForDiskFull(cluster)
         try disk.grow()
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
       }
     }
 
-    @Test("pitfall 51: a leader without space refuses or hands on, and loses nothing")
+    @Test("pitfall 51: a leader without space rejects writes or hands over, and loses nothing")
     func leader() async throws {
       try await onSmallDisk { cluster, disk in
         if try await cluster.leader() != 1 {
           let moved = try await cluster.ctl("leader", "move", "--to", "1")
           #expect(moved.code == 0, "\(moved.errors)")
         }
-        let notes = try await fill(cluster, "l")
-        for error in notes.failures {
+        let results = try await fill(cluster, "l")
+        for error in results.failures {
           #expect(error.code == .diskFull || error.outcome == .unknown, "\(error)")
         }
         try disk.grow()
         _ = try await eventually("writes are taken again") {
           try? await cluster.client.put("afterwards", "x", ifUnknown: .sendAgain)
         }
-        for (key, size) in notes.kept {
+        for (key, size) in results.acknowledged {
           let found = try await cluster.client.get(Array(key.utf8)[...])
           #expect(found?.value.count == size, "\(key) was acknowledged")
         }
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
       }
     }
 
@@ -49,19 +49,19 @@ extension EndToEnd {
     func election() async throws {
       try await Cluster.use(starting: false) { cluster in
         try await cluster.create()
-        let disks = try cluster.ids.map { try SmallDisk(at: cluster.directory($0), megabytes: 140) }
+        let disks = try cluster.ids.map { try TmpfsDisk(at: cluster.directory($0), megabytes: 140) }
         for id in cluster.ids { try cluster.start(id) }
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         defer { for id in cluster.ids { try? cluster.kill(id) } }
-        let notes = try await fill(cluster, "e")
-        #expect(notes.failures.count == 3)
+        let results = try await fill(cluster, "e")
+        #expect(results.failures.count == 3)
         // Small entries would still fit where a large one did not.
         for _ in 0..<2 { _ = try? await cluster.client.put("small", "x") }
         try cluster.kill(try await cluster.leader())
         let found = try await eventually("a linearizable read") {
           try? await cluster.client.get(Array("e1".utf8)[...])
         }
-        #expect(found.value.count == notes.kept["e1"])
+        #expect(found.value.count == results.acknowledged["e1"])
         for id in cluster.ids { try? cluster.kill(id) }
         withExtendedLifetime(disks) {}
       }
@@ -72,9 +72,9 @@ extension EndToEnd {
     func leaseAndSnapshot(nodes: Int) async throws {
       try await Cluster.use(nodes: nodes, starting: false) { cluster in
         try await cluster.create()
-        let disks = try cluster.ids.map { try SmallDisk(at: cluster.directory($0), megabytes: 140) }
+        let disks = try cluster.ids.map { try TmpfsDisk(at: cluster.directory($0), megabytes: 140) }
         for id in cluster.ids { try cluster.start(id) }
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         defer { for id in cluster.ids { try? cluster.kill(id) } }
         let node = cluster.endpoint(1)
         @Sendable func post(_ path: String, _ body: String) throws -> String {
@@ -89,13 +89,13 @@ extension EndToEnd {
         defer { holder.cancel() }
         _ = try await fill(cluster, "s")
         let fullSince = ContinuousClock.now
-        try await refusesForSpace(cluster)
-        let file = cluster.folder.path + "/full.snap"
+        try await waitForDiskFull(cluster)
+        let file = cluster.scratch.path + "/full.snap"
         let saved = try await cluster.ctl("snapshot", "save", file, "--timeout", "10s")
         #expect(saved.code == 0 && saved.errors.contains("is full"), "\(saved)")
         #expect(try await cluster.kvctl(["snapshot", "verify", file]).code == 0)
-        let kept = try await cluster.ctl("snapshot", "save", "--timeout", "10s")
-        #expect(kept.code != 0 && kept.errors.contains("is full"), "\(kept)")
+        let savedOnNode = try await cluster.ctl("snapshot", "save", "--timeout", "10s")
+        #expect(savedOnNode.code != 0 && savedOnNode.errors.contains("is full"), "\(savedOnNode)")
         // The outage has to be longer than the lease.
         try await Task.sleep(until: fullSince + .seconds(7))
         for disk in disks { try disk.grow() }
@@ -107,7 +107,7 @@ extension EndToEnd {
       }
     }
 
-    private func refusesForSpace(_ cluster: Cluster) async throws {
+    private func waitForDiskFull(_ cluster: Cluster) async throws {
       _ = try await eventually("node 1 says that its disk is full") {
         let connection = try RawConnection(cluster.endpoint(1))
         let page = try connection.exchange(.metrics)
@@ -115,18 +115,18 @@ extension EndToEnd {
       }
     }
 
-    private struct Notes {
-      var kept: [String: Int] = [:]
+    private struct WriteResults {
+      var acknowledged: [String: Int] = [:]
       var failures: [ClientError] = []
     }
 
-    private func onSmallDisk(_ body: (Cluster, SmallDisk) async throws -> Void) async throws {
+    private func onSmallDisk(_ body: (Cluster, TmpfsDisk) async throws -> Void) async throws {
       try await Cluster.use(starting: false) { cluster in
         // One segment and the reserve fit, a second segment does not.
         try await cluster.create()
-        let disk = try SmallDisk(at: cluster.directory(1), megabytes: 140)
+        let disk = try TmpfsDisk(at: cluster.directory(1), megabytes: 140)
         for id in cluster.ids { try cluster.start(id) }
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         defer { for id in cluster.ids { try? cluster.kill(id) } }
         try await body(cluster, disk)
         for id in cluster.ids { try cluster.kill(id) }
@@ -134,23 +134,23 @@ extension EndToEnd {
       }
     }
 
-    // More than segment and reserve together can hold.
-    private func fill(_ cluster: Cluster, _ prefix: String) async throws -> Notes {
-      var notes = Notes()
+    // Writes more data than one segment and the disk reserve can hold.
+    private func fill(_ cluster: Cluster, _ prefix: String) async throws -> WriteResults {
+      var results = WriteResults()
       let client = cluster.client(
         at: cluster.vip, cluster.endpoint(1), cluster.endpoint(2), deadline: .seconds(4))
-      var value = Noise.megabyte
-      for number in 0..<160 where notes.failures.count < 3 {
+      var value = IncompressibleData.megabyte
+      for number in 0..<160 where results.failures.count < 3 {
         value[0] = UInt8(number)
         let key = "\(prefix)\(number)"
         do throws(ClientError) {
           try await client.put(Array(key.utf8)[...], value[...])
-          notes.kept[key] = value.count
+          results.acknowledged[key] = value.count
         } catch {
-          notes.failures.append(error)
+          results.failures.append(error)
         }
       }
-      return notes
+      return results
     }
   }
 }

@@ -3,7 +3,7 @@ import KeyValueClient
 import Testing
 
 extension EndToEnd {
-  @Suite("An import that succeeds has everything of its source")
+  @Suite("Completeness of imports from etcd")
   struct ImportTests {
     /// Two single-node clusters. The source serves etcd's API, so it stands in for etcd.
     private struct Migration {
@@ -17,19 +17,20 @@ extension EndToEnd {
       }
 
       var arguments: [String] {
-        ["import", "--from-etcd", source.endpoint(1).description] + target.connection
+        ["import", "--from-etcd", source.endpoint(1).description] + target.clientFlags
       }
 
       /// Returns after the initial copy.
-      func follow() async throws -> Cluster.Started {
-        let run = try target.begin(try #require(Programs.found).kvctl, arguments + ["--follow"])
+      func follow() async throws -> Cluster.RunningCommand {
+        let run = try target.launch(
+          try #require(BinaryPaths.current).kvctl, arguments + ["--follow"])
         _ = try await eventually("the initial copy is done") {
-          Folder.text(run.files + ".out").contains("copied") ? true : nil
+          TestDirectory.text(run.outputPrefix + ".out").contains("copied") ? true : nil
         }
         return run
       }
 
-      func finish(_ run: Cluster.Started) async throws {
+      func finish(_ run: Cluster.RunningCommand) async throws {
         run.process.signal(SIGINT)
         let done = try await run.finish()
         #expect(done.code == 0, "\(done.errors)")
@@ -46,7 +47,7 @@ extension EndToEnd {
         if let key { try await source.client.put(key, "v", lease: LeaseID(id)) }
       }
 
-      func arrives(_ key: String) async throws {
+      func waitUntilCopied(_ key: String) async throws {
         _ = try await eventually("\(key) is copied") { try await target.client.get(key) }
       }
 
@@ -75,7 +76,7 @@ extension EndToEnd {
         try await migration.target.client.put("kept", "v")
         let run = try await migration.target.kvctl(migration.arguments + ["--prune"])
         #expect(run.code == 2 && run.errors.contains("never stored a key"), "\(run.errors)")
-        #expect(try await migration.target.everything("") == ["kept": "v"])
+        #expect(try await migration.target.readAll("") == ["kept": "v"])
       }
     }
 
@@ -84,10 +85,10 @@ extension EndToEnd {
       try await Migration.use { migration in
         try await migration.grant(1, seconds: 600, key: "long")
         let run = try await migration.follow()
-        // The import's timers now know only the long lease.
+        // Let the import schedule its renewals while only the long lease exists.
         try await Task.sleep(for: .seconds(1))
         try await migration.grant(2, seconds: 2, key: "short")
-        try await migration.arrives("short")
+        try await migration.waitUntilCopied("short")
         let copied = try await migration.target.client.get("short")
         for _ in 0..<16 {
           try await migration.source.client.renewLease(LeaseID(2))
@@ -108,10 +109,10 @@ extension EndToEnd {
         for id: UInt64 in [1, 2] { try await migration.source.client.revokeLease(LeaseID(id)) }
         try await migration.grant(1, seconds: 90, key: "new")
         run.process.signal(SIGCONT)
-        try await migration.arrives("new")
+        try await migration.waitUntilCopied("new")
         try await migration.grant(2, seconds: 70, key: "again")
         try await migration.finish(run)
-        #expect(try await migration.target.everything("") == ["new": "v", "again": "v"])
+        #expect(try await migration.target.readAll("") == ["new": "v", "again": "v"])
         #expect(try await migration.leases() == [1: 90, 2: 70])
       }
     }
@@ -126,12 +127,12 @@ extension EndToEnd {
         let run = try await migration.follow()
         try await target.revokeLease(LeaseID(1))
         try await source.put("later", "v", lease: LeaseID(1))
-        try await migration.arrives("leased")
+        try await migration.waitUntilCopied("leased")
         try await target.revokeLease(LeaseID(2))
         try await target.delete(.key(Array("deleted".utf8)[...]))
         try await target.put("changed", "other")
         try await migration.finish(run)
-        #expect(try await migration.target.everything("") == migration.source.everything(""))
+        #expect(try await migration.target.readAll("") == migration.source.readAll(""))
         #expect(try await migration.leases() == [1: 600, 2: 600])
       }
     }
@@ -146,12 +147,12 @@ extension EndToEnd {
         for key in ["a-gone", "z-gone"] { try await source.delete(.key(Array(key.utf8)[...])) }
         let repeated = try await target.kvctl(migration.arguments)
         #expect(repeated.code == 0 && repeated.errors.contains("'a-gone', 'z-gone'"))
-        #expect(try await target.everything("").count == 3)
+        #expect(try await target.readAll("").count == 3)
         try await source.revokeLease(LeaseID(1))
         try await migration.grant(1, seconds: 90)
         let pruned = try await target.kvctl(migration.arguments + ["--prune"])
         #expect(pruned.code == 0 && pruned.output.contains("deleted"), "\(pruned.errors)")
-        #expect(try await target.everything("") == ["kept": "v"])
+        #expect(try await target.readAll("") == ["kept": "v"])
         #expect(try await migration.leases() == [1: 90])
       }
     }
@@ -166,7 +167,7 @@ extension EndToEnd {
           while !Task.isCancelled { try await client.put("busy", "v") }
         }
         defer { writer.cancel() }
-        try await migration.arrives("busy")
+        try await migration.waitUntilCopied("busy")
         run.process.signal(SIGINT)
         let done = try await run.finish()
         #expect(done.code == 1 && done.errors.contains("still writing"), "\(done.errors)")

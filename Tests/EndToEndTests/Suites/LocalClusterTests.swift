@@ -10,36 +10,36 @@ extension EndToEnd {
     @Test("up and down may be repeated; --node starts one again; nothing else does")
     func upAndDown() async throws {
       try await Cluster.use(starting: false) { cluster in
-        defer { endHolders(cluster) }
+        defer { killNodes(cluster) }
         let data = ["--data", cluster.data]
         let up = ["cluster", "up", "--detach"]
         let first = try await cluster.kvctl(up + cluster.layout)
         #expect(first.code == 0, "\(first.errors)")
-        let pids = holders(cluster)
+        let pids = nodePIDs(cluster)
         #expect(pids.compactMap { $0 }.count == 3)
         try await cluster.client.put("kept", "x")
         #expect(try await cluster.kvctl(up + data).code == 0)
-        #expect(holders(cluster) == pids, "what ran was started again")
+        #expect(nodePIDs(cluster) == pids, "what ran was started again")
         let other = try await cluster.kvctl(up + data + ["--nodes", "5"])
-        #expect(other.code == 2 && other.isOneLineOfErrors, "\(other.errors)")
+        #expect(other.code == 2 && other.hasOneErrorLine, "\(other.errors)")
 
         let two = try #require(pids[1])
         kill(two, SIGKILL)
-        _ = try await eventually("node 2 is gone") { holders(cluster)[1] == nil ? true : nil }
+        _ = try await eventually("node 2 is gone") { nodePIDs(cluster)[1] == nil ? true : nil }
         let back = try await cluster.kvctl(["cluster", "up", "--node", "2"] + data)
         #expect(back.code == 0, "\(back.errors)")
-        #expect(holders(cluster)[1] != nil)
+        #expect(nodePIDs(cluster)[1] != nil)
         let twice = try await cluster.kvctl(["cluster", "up", "--node", "2"] + data)
-        #expect(twice.code == 1 && twice.isOneLineOfErrors, "\(twice.errors)")
+        #expect(twice.code == 1 && twice.hasOneErrorLine, "\(twice.errors)")
         let none = try await cluster.kvctl(["cluster", "up", "--node", "9"] + data)
-        #expect(none.code == 2 && none.isOneLineOfErrors, "\(none.errors)")
-        try await cluster.converges()
+        #expect(none.code == 2 && none.hasOneErrorLine, "\(none.errors)")
+        try await cluster.waitForConvergence()
 
         let down = try await cluster.kvctl(["cluster", "down"] + data)
         #expect(down.output == "stopped 3 nodes\n", "\(down.errors)")
         let again = try await cluster.kvctl(["cluster", "down"] + data)
         #expect(again.code == 0 && again.output == "nothing was running\n", "\(again.errors)")
-        #expect(holders(cluster) == [nil, nil, nil])
+        #expect(nodePIDs(cluster) == [nil, nil, nil])
         let alone = try await cluster.kvctl(["cluster", "up", "--node", "2"] + data)
         #expect(alone.code == 0 && alone.output.contains("has no leader"), "\(alone.errors)")
         #expect(try await cluster.kvctl(up + data).code == 0)
@@ -51,33 +51,35 @@ extension EndToEnd {
     @Test("a secure cluster starts and serves without root's capabilities")
     func unprivileged() async throws {
       try await Cluster.use(starting: false) { cluster in
-        defer { endHolders(cluster) }
-        let kvctl = try #require(Programs.found).kvctl
-        func run(_ words: [String]) async throws -> Cluster.Run {
-          guard getuid() == 0 else { return try await cluster.kvctl(words) }
+        defer { killNodes(cluster) }
+        let kvctl = try #require(BinaryPaths.current).kvctl
+        func run(_ arguments: [String]) async throws -> Cluster.CommandResult {
+          guard getuid() == 0 else { return try await cluster.kvctl(arguments) }
           let dropping = ["--bounding-set=-all", "--inh-caps=-all", kvctl]
-          return try await cluster.run("/usr/bin/setpriv", dropping + words)
+          return try await cluster.run("/usr/bin/setpriv", dropping + arguments)
         }
         let up = try await run(["cluster", "up", "--secure", "--detach"] + cluster.layout)
         try #require(up.code == 0, "\(up.errors)")
-        let password = Folder.text(cluster.data + "/root-password").filter { !$0.isNewline }
-        let login = cluster.connection + ["--user", "root:\(password)"]
+        let password = TestDirectory.text(cluster.data + "/root-password").filter { !$0.isNewline }
+        let login = cluster.clientFlags + ["--user", "root:\(password)"]
         let commands = [
           ["put", "k", "v"], ["get", "k"], ["status"], ["bench", "put", "--count", "10"],
-          ["compact", "--keep", "5"], ["snapshot", "save", cluster.folder.path + "/saved"],
+          ["compact", "--keep", "5"], ["snapshot", "save", cluster.scratch.path + "/saved"],
         ]
-        for words in commands {
-          let result = try await run(words + login)
-          #expect(result.code == 0, "\(words): \(result.errors)")
+        for arguments in commands {
+          let result = try await run(arguments + login)
+          #expect(result.code == 0, "\(arguments): \(result.errors)")
         }
-        // With the password of root.
+        // The new user gets the same password as root.
         let file = ["--password-file", cluster.data + "/root-password"]
         #expect(try await run(["user", "add", "eve"] + file + login).code == 0)
-        for (words, cause) in [
+        for (arguments, cause) in [
           (commands[3], "may not write"), (["compact", "--keep", "1"], "role root"),
         ] {
-          let denied = try await run(words + cluster.connection + ["--user", "eve:\(password)"])
-          #expect(denied.code != 0 && denied.errors.contains(cause), "\(words): \(denied.errors)")
+          let denied = try await run(
+            arguments + cluster.clientFlags + ["--user", "eve:\(password)"])
+          #expect(
+            denied.code != 0 && denied.errors.contains(cause), "\(arguments): \(denied.errors)")
         }
         #expect(try await run(["cluster", "down", "--data", cluster.data]).code == 0)
       }
@@ -88,39 +90,39 @@ extension EndToEnd {
       try await Cluster.use(starting: false) { cluster in
         let data = ["--data", cluster.data]
         defer {
-          endHolders(cluster)
+          killNodes(cluster)
           if let pid = try? DirectoryLock.holder(of: cluster.directory(4))?.pid {
             kill(pid, SIGKILL)
           }
         }
         #expect(try await cluster.kvctl(["cluster", "up", "--detach"] + cluster.layout).code == 0)
-        let refused = try await cluster.kvctl(
+        let rejected = try await cluster.kvctl(
           ["cluster", "up", "--node", "2", "--empty"] + data)
-        #expect(refused.code == 1 && refused.isOneLineOfErrors, "\(refused.errors)")
-        let two = try #require(holders(cluster)[1])
+        #expect(rejected.code == 1 && rejected.hasOneErrorLine, "\(rejected.errors)")
+        let two = try #require(nodePIDs(cluster)[1])
         kill(two, SIGKILL)
-        _ = try await eventually("node 2 is gone") { holders(cluster)[1] == nil ? true : nil }
-        Folder.remove(cluster.directory(2))
+        _ = try await eventually("node 2 is gone") { nodePIDs(cluster)[1] == nil ? true : nil }
+        TestDirectory.remove(cluster.directory(2))
         for id in [2, 4] {
           let run = try await cluster.kvctl(
             ["cluster", "up", "--node", "\(id)", "--empty"] + data)
           #expect(run.code == 0, "\(run.errors)")
-          if id == 4 { #expect(try await cluster.add(4).code == 0) }
-          try await cluster.settles(id, as: .voter)
+          if id == 4 { #expect(try await cluster.addMember(4).code == 0) }
+          try await cluster.waitForMember(id, as: .voter)
         }
-        try await cluster.converges([1, 2, 3, 4])
+        try await cluster.waitForConvergence([1, 2, 3, 4])
       }
     }
 
-    private func holders(_ cluster: Cluster) -> [Int32?] {
+    private func nodePIDs(_ cluster: Cluster) -> [Int32?] {
       cluster.ids.map { id in
         (try? DirectoryLock.holder(of: cluster.directory(id)))?.pid
       }
     }
 
-    // These processes are not this test's children: only their locks tell who they are.
-    private func endHolders(_ cluster: Cluster) {
-      for pid in holders(cluster) {
+    // The nodes are not children of this test, so their PIDs come from their directory locks.
+    private func killNodes(_ cluster: Cluster) {
+      for pid in nodePIDs(cluster) {
         if let pid { kill(pid, SIGKILL) }
       }
     }

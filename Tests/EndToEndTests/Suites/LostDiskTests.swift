@@ -5,15 +5,16 @@ import RaftTypes
 import Testing
 
 extension EndToEnd {
-  @Suite("Disks are lost")
+  @Suite("Lost disks")
   struct LostDiskTests {
-    @Test("pitfall 3: every disk is lost in turn under writers, nobody acts, and nothing is lost")
+    @Test("pitfall 3: losing each disk in turn under load needs no operator and loses no write")
     func inTurn() async throws {
       try await Cluster.use { cluster in
         let clients = cluster.ids.map { cluster.client(at: cluster.endpoint($0)) }
-        let notes = try await Writers.during(clients + [cluster.client], prefix: "d") { writers in
+        let results = try await WriteWorkload.run(clients + [cluster.client], prefix: "d") {
+          writers in
           for id in cluster.ids {
-            try await writers.progress(by: 50)
+            try await writers.waitForProgress(by: 50)
             let before = try await cluster.client.members()[NodeID(UInt64(id))]?.disk
             try cluster.kill(id)
             cluster.wipe(id)
@@ -22,27 +23,27 @@ extension EndToEnd {
               let now = try? await cluster.client.members()[NodeID(UInt64(id))]?.disk
               return now != nil && now != before ? true : nil
             }
-            try await cluster.settles(id, as: .voter)
+            try await cluster.waitForMember(id, as: .voter)
           }
-          try await writers.progress(by: 50)
+          try await writers.waitForProgress(by: 50)
         }
-        try await notes.hold(on: cluster, prefix: "d")
-        try await cluster.converges()
-        try await cluster.comesToLose(1)
+        try await results.verify(on: cluster, prefix: "d")
+        try await cluster.waitForConvergence()
+        try await cluster.waitForFaultTolerance(1)
       }
     }
 
-    @Test("pitfall 71: an old copy of a directory is put back under a leader that stays in office")
-    func oldCopy() async throws {
+    @Test("pitfall 71: a follower's directory is rolled back while the leader stays the same")
+    func rolledBackDisk() async throws {
       try await Cluster.use { cluster in
         let leader = try await cluster.leader()
         let (victim, other) = (leader % 3 + 1, (leader + 1) % 3 + 1)
         let term = try await cluster.client.status().term
         try await cluster.client.put("before", "1")
         #expect(try await cluster.stop(victim) == .exit(0))
-        let copy = cluster.folder.path + "/copy"
+        let copy = cluster.scratch.path + "/copy"
         mkdir(copy, 0o700)
-        try Folder.copy(cluster.directory(victim), to: copy)
+        try TestDirectory.copy(cluster.directory(victim), to: copy)
         try cluster.start(victim)
         for number in 1...5 { try await cluster.client.put("after\(number)", "2") }
         // A follower can apply entries before it has synced and acknowledged them.
@@ -52,17 +53,17 @@ extension EndToEnd {
         }
         #expect(try await cluster.stop(victim) == .exit(0))
         cluster.wipe(victim)
-        try Folder.copy(copy, to: cluster.directory(victim))
+        try TestDirectory.copy(copy, to: cluster.directory(victim))
         try cluster.start(victim)
         _ = try await eventually("node \(victim) finds out") {
           cluster.log(of: victim).contains("has lost acknowledged entries") ? true : nil
         }
         _ = try await eventually("one more may fail") {
-          try? await cluster.canLose() == 1 ? true : nil
+          try? await cluster.faultTolerance() == 1 ? true : nil
         }
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
         #expect(try await cluster.client.status().term == term)
-        // The promise is tried.
+        // Verify that the cluster really tolerates another failure.
         try cluster.kill(other)
         try await cluster.client.put("last", "3")
         #expect(try await cluster.client.get("after5") == "2")
@@ -76,7 +77,7 @@ extension EndToEnd {
         for round in 1...3 {
           for number in 1...40 {
             let key = Array("r\(round)-\(number)".utf8)
-            try await cluster.client.put(key[...], Noise.megabyte[...])
+            try await cluster.client.put(key[...], IncompressibleData.megabyte[...])
           }
           let saved = try await cluster.ctl("snapshot", "save", "--timeout", "30s")
           #expect(saved.code == 0, "\(saved.errors)")
@@ -87,8 +88,8 @@ extension EndToEnd {
         _ = try await eventually("node \(victim) continues from a snapshot") {
           cluster.log(of: victim).contains("installed the leader's snapshot") ? true : nil
         }
-        try await cluster.settles(victim, as: .voter)
-        try await cluster.converges()
+        try await cluster.waitForMember(victim, as: .voter)
+        try await cluster.waitForConvergence()
       }
     }
 
@@ -102,12 +103,12 @@ extension EndToEnd {
         try cluster.kill(leader)
         cluster.wipe(wiped)
         try cluster.start(wiped)
-        let door = cluster.client(at: cluster.endpoint(other), deadline: .seconds(6))
-        await #expect(throws: ClientError.self) { try await door.put("k", "v") }
+        let client = cluster.client(at: cluster.endpoint(other), deadline: .seconds(6))
+        await #expect(throws: ClientError.self) { try await client.put("k", "v") }
         let found = try await cluster.client(at: cluster.endpoint(wiped)).node()
         #expect(found.cluster == nil, "the disk was formatted without a leader")
         try cluster.start(leader)
-        try await cluster.settles(wiped, as: .voter)
+        try await cluster.waitForMember(wiped, as: .voter)
         #expect(try await cluster.client.get("kept") == "by the leader and the wiped one")
       }
     }
@@ -116,7 +117,7 @@ extension EndToEnd {
     func majority() async throws {
       try await Cluster.use { cluster in
         try await cluster.client.put("k", "v")
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
         cluster.killAll()
         for id in 1...2 { cluster.wipe(id) }
         for id in cluster.ids { try cluster.start(id) }
@@ -147,9 +148,9 @@ extension EndToEnd {
         _ = try await eventually("it hears that it was removed") {
           cluster.log(of: victim).contains("was removed from the cluster") ? true : nil
         }
-        let added = try await cluster.add(victim)
+        let added = try await cluster.addMember(victim)
         #expect(added.code == 0, "\(added.errors)")
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
       }
     }
   }

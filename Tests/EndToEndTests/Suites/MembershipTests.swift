@@ -5,62 +5,63 @@ import RaftTypes
 import Testing
 
 extension EndToEnd {
-  @Suite("Members come and go")
+  @Suite("Membership changes")
   struct MembershipTests {
     @Test("a fourth and a fifth node join under writers, and the cluster may lose one more")
     func grow() async throws {
       try await Cluster.use { cluster in
-        try await cluster.comesToLose(1)
+        try await cluster.waitForFaultTolerance(1)
         let clients = cluster.ids.map { cluster.client(at: cluster.endpoint($0)) }
-        let notes = try await Writers.during(clients, prefix: "g") { writers in
+        let results = try await WriteWorkload.run(clients, prefix: "g") { writers in
           for id in 4...5 {
-            try await writers.progress(by: 50)
+            try await writers.waitForProgress(by: 50)
             try await cluster.startEmpty(id)
-            let added = try await cluster.add(id)
+            let added = try await cluster.addMember(id)
             #expect(added.code == 0, "\(added.errors)")
             #expect(added.output == "node \(id) is now a voter\n")
           }
-          try await writers.progress(by: 50)
+          try await writers.waitForProgress(by: 50)
         }
-        #expect(notes.errors.isEmpty, "\(notes.errors)")
-        try await notes.hold(on: cluster, prefix: "g")
-        try await cluster.comesToLose(2)
-        try await cluster.converges([1, 2, 3, 4, 5])
+        #expect(results.errors.isEmpty, "\(results.errors)")
+        try await results.verify(on: cluster, prefix: "g")
+        try await cluster.waitForFaultTolerance(2)
+        try await cluster.waitForConvergence([1, 2, 3, 4, 5])
       }
     }
 
-    @Test("pitfall 29: a mistyped address is refused, or leaves again, and one node serves on")
+    @Test("pitfall 29: a member with a mistyped address is rejected or removed without downtime")
     func mistyped() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let nobody = "\(cluster.host):7399"
-        let refused = try await cluster.add(2)
-        #expect(refused.code == 4)
-        #expect(refused.errors.contains("start kvnode there first"))
-        #expect(refused.isOneLineOfErrors)
+        let unusedAddress = "\(cluster.host):7399"
+        let rejected = try await cluster.addMember(2)
+        #expect(rejected.code == 4)
+        #expect(rejected.errors.contains("start kvnode there first"))
+        #expect(rejected.hasOneErrorLine)
         try await cluster.startEmpty(2)
-        let notes = try await Writers.during([cluster.client], prefix: "m") { writers in
+        let results = try await WriteWorkload.run([cluster.client], prefix: "m") { writers in
           let left = try await cluster.ctl(
-            "member", "add", "2", "--peer", nobody, "--client", cluster.endpoint(2).description)
+            "member", "add", "2", "--peer", unusedAddress, "--client",
+            cluster.endpoint(2).description)
           #expect(left.code == 1)
           #expect(left.errors.contains("was removed"), "\(left.errors)")
-          try await writers.progress(by: 20)
+          try await writers.waitForProgress(by: 20)
         }
-        #expect(notes.errors.isEmpty, "\(notes.errors)")
-        try await notes.hold(on: cluster, prefix: "m")
+        #expect(results.errors.isEmpty, "\(results.errors)")
+        try await results.verify(on: cluster, prefix: "m")
         #expect(try await cluster.client.members().members.map(\.id) == [NodeID(1)])
-        let added = try await cluster.add(2)
+        let added = try await cluster.addMember(2)
         #expect(added.code == 0, "\(added.errors)")
       }
     }
 
-    @Test("a learner receives everything, and is promoted and demoted by a word")
+    @Test("a learner replicates everything, and can be promoted and demoted")
     func learner() async throws {
       try await Cluster.use { cluster in
         try await cluster.startEmpty(4)
-        let added = try await cluster.add(4, "--learner")
+        let added = try await cluster.addMember(4, "--learner")
         #expect(added.output == "node 4 is now a learner\n", "\(added.errors)")
         try await cluster.client.put("k", "v")
-        try await cluster.converges([1, 2, 3, 4])
+        try await cluster.waitForConvergence([1, 2, 3, 4])
         let screen = try await cluster.ctl("status")
         #expect(screen.output.contains("3 of 3 voters reachable, 2 needed, n4 learner"))
         let promoted = try await cluster.ctl("member", "promote", "4")
@@ -70,7 +71,8 @@ extension EndToEnd {
         let demoted = try await cluster.ctl("member", "demote", "4")
         #expect(demoted.output == "node 4 is now a learner\n", "\(demoted.errors)")
         for id in 1...4 {
-          try await cluster.sees(id, [1: .voter, 2: .voter, 3: .voter, 4: .learner])
+          try await cluster.waitForMembershipView(
+            id, [1: .voter, 2: .voter, 3: .voter, 4: .learner])
         }
       }
     }
@@ -81,31 +83,31 @@ extension EndToEnd {
         let leader = try await cluster.leader()
         let rest = cluster.ids.filter { $0 != leader }
         let clients = rest.map { cluster.client(at: cluster.endpoint($0)) }
-        let notes = try await Writers.during(clients, prefix: "r") { writers in
-          try await writers.progress(by: 50)
+        let results = try await WriteWorkload.run(clients, prefix: "r") { writers in
+          try await writers.waitForProgress(by: 50)
           let removed = try await cluster.ctl("member", "remove", "\(leader)")
           #expect(removed.code == 0, "\(removed.errors)")
           #expect(removed.errors.contains("stop node \(leader) and wipe its data directory"))
-          try await writers.progress(by: 50)
+          try await writers.waitForProgress(by: 50)
         }
-        try await notes.hold(on: cluster, prefix: "r")
+        try await results.verify(on: cluster, prefix: "r")
         #expect(rest.contains(try await cluster.leader()))
         _ = try await eventually("the removed leader says that it was removed") {
           cluster.log(of: leader).contains("removed") ? true : nil
         }
         let term = try await cluster.client.status().term
-        try await cluster.converges(rest)
+        try await cluster.waitForConvergence(rest)
         #expect(try await cluster.client.status().term == term, "the removed node disturbs")
-        // What is left is two voters, of which none may be lost; the last but one may leave still.
-        #expect(try await cluster.canLose() == 0)
+        // The two remaining voters cannot tolerate a failure.
+        #expect(try await cluster.faultTolerance() == 0)
       }
     }
 
     @Test(
-      "with one of three frozen, no protocol takes a live voter away, and the frozen one can go")
+      "with one of three nodes frozen, only the frozen voter can be removed, in any API")
     func keepsQuorum() async throws {
       try await Cluster.use { cluster in
-        try await cluster.comesToLose(1)
+        try await cluster.waitForFaultTolerance(1)
         let leader = try await cluster.leader()
         let (live, frozen) = (leader % 3 + 1, (leader + 1) % 3 + 1)
         let follower = ["--endpoints", cluster.endpoint(live).description]
@@ -114,7 +116,7 @@ extension EndToEnd {
           let run = try await cluster.kvctl(
             ["member", verb, "\(id)", "--patience", "3s"] + follower)
           try #require(run.errors.contains("node \(frozen) is down or behind"), "\(run.errors)")
-          #expect(run.code != 0 && run.isOneLineOfErrors)
+          #expect(run.code != 0 && run.hasOneErrorLine)
         }
         let connection = try RawConnection(cluster.endpoint(live))
         try connection.send(
@@ -135,7 +137,7 @@ extension EndToEnd {
         try #require(try await cluster.ctl("node", "drain", "\(drained)").code == 0)
         let run = try await cluster.ctl("site", "switch", "\(drained),\(fit)", "--force")
         #expect(run.code == 0, "\(run.errors)")
-        try await cluster.settles(leader, as: .learner)
+        try await cluster.waitForMember(leader, as: .learner)
       }
     }
 
@@ -147,12 +149,14 @@ extension EndToEnd {
           "member", "replace", "2", "4", "--peer", cluster.peer(4).description, "--client",
           cluster.endpoint(4).description)
         #expect(replaced.output == "node 4 is now a voter\n", "\(replaced.errors)")
-        for id in [1, 3, 4] { try await cluster.sees(id, [1: .voter, 3: .voter, 4: .voter]) }
+        for id in [1, 3, 4] {
+          try await cluster.waitForMembershipView(id, [1: .voter, 3: .voter, 4: .voter])
+        }
         _ = try await eventually("node 2 says that it was removed") {
           cluster.log(of: 2).contains("was removed") ? true : nil
         }
         try await cluster.client.put("after", "x")
-        try await cluster.converges([1, 3, 4])
+        try await cluster.waitForConvergence([1, 3, 4])
       }
     }
 
@@ -179,27 +183,27 @@ extension EndToEnd {
     func views() async throws {
       try await Cluster.use { cluster in
         for id in 4...5 { try await cluster.startEmpty(id) }
-        #expect(try await cluster.add(4, "--learner").code == 0)
+        #expect(try await cluster.addMember(4, "--learner").code == 0)
         #expect(try await cluster.ctl("member", "promote", "4").code == 0)
-        #expect(try await cluster.add(5, "--learner").code == 0)
+        #expect(try await cluster.addMember(5, "--learner").code == 0)
         let leader = try await cluster.leader()
         let gone = [1, 2, 3].first { $0 != leader } ?? 1
         #expect(try await cluster.ctl("member", "remove", "\(gone)").code == 0)
         #expect(try await cluster.ctl("snapshot", "save").code == 0)
-        var expected: [UInt64: Standing] = [4: .voter, 5: .learner]
+        var expected: [UInt64: MemberStatus] = [4: .voter, 5: .learner]
         for id in [1, 2, 3] where id != gone { expected[UInt64(id)] = .voter }
-        let stay = [1, 2, 3, 4, 5].filter { $0 != gone }
-        for id in stay { try await cluster.sees(id, expected) }
+        let remaining = [1, 2, 3, 4, 5].filter { $0 != gone }
+        for id in remaining { try await cluster.waitForMembershipView(id, expected) }
         cluster.killAll()
-        for id in stay { try cluster.start(id) }
-        for id in stay { try await cluster.sees(id, expected) }
-        try await cluster.converges(stay)
-        try await cluster.comesToLose(1)
+        for id in remaining { try cluster.start(id) }
+        for id in remaining { try await cluster.waitForMembershipView(id, expected) }
+        try await cluster.waitForConvergence(remaining)
+        try await cluster.waitForFaultTolerance(1)
       }
     }
 
-    @Test("what cannot be is refused in one line, and nothing changes")
-    func refusals() async throws {
+    @Test("invalid changes are rejected with a one-line error and have no effect")
+    func rejections() async throws {
       try await Cluster.use { cluster in
         let before = try await cluster.client.members()
         let attempts: [([String], String)] = [
@@ -214,9 +218,9 @@ extension EndToEnd {
             "belongs to node 2"
           ),
         ]
-        for (words, reason) in attempts {
-          let run = try await cluster.kvctl(["member"] + words + cluster.connection)
-          #expect(run.code == 1 && run.isOneLineOfErrors, "\(words): \(run.errors)")
+        for (arguments, reason) in attempts {
+          let run = try await cluster.kvctl(["member"] + arguments + cluster.clientFlags)
+          #expect(run.code == 1 && run.hasOneErrorLine, "\(arguments): \(run.errors)")
           #expect(run.errors.contains(reason), "\(run.errors)")
         }
         let after = try await cluster.client.members()

@@ -8,28 +8,32 @@ extension EndToEnd {
     private static let root = #filePath.split(separator: "/", omittingEmptySubsequences: false)
       .dropLast(4).joined(separator: "/")
 
-    private static func text(_ name: String) -> String { Folder.text("\(root)/docs/\(name)") }
+    private static func text(_ name: String) -> String {
+      TestDirectory.text("\(root)/docs/\(name)")
+    }
 
-    /// There only once an address was announced on a real network, and on a learner.
-    private static let seldom: Set = [
+    /// Metrics that exist only after a VIP announcement on a real network, or only on a learner.
+    private static let conditionalMetrics: Set = [
       "quoin_vip_announced_seconds_ago", "quoin_learner_lag_seconds",
     ]
 
-    @Test("has every metric of a leader, in its own words, and no other")
+    @Test("lists exactly the metrics of a leader, with their help texts")
     func metrics() async throws {
       try await Cluster.use { cluster in
-        let leader = try #require(try await cluster.serves().leader)
+        let leader = try #require(try await cluster.waitUntilServing().leader)
         let page =
           try RawConnection(cluster.endpoint(Int(leader.number))).exchange(.metrics)?.text ?? ""
         let document = Self.text("reference/METRICS.md")
-        var told: Set<String> = []
+        var exported: Set<String> = []
         for match in page.matches(of: /# HELP (\w+) ([^\n]+)\n# TYPE \w+ (\w+)/) {
           let (_, name, help, type) = match.output
-          told.insert(String(name))
+          exported.insert(String(name))
           #expect(document.contains("\n| `\(name)` | \(type) | \(help) |"), "\(name)")
         }
         let listed = document.matches(of: /\n\| `(\w+)` \|/).map { String($0.output.1) }
-        #expect(Set(listed).subtracting(Self.seldom) == told.subtracting(Self.seldom))
+        #expect(
+          Set(listed).subtracting(Self.conditionalMetrics)
+            == exported.subtracting(Self.conditionalMetrics))
       }
     }
 

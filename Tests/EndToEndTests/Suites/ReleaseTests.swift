@@ -8,11 +8,13 @@ extension EndToEnd {
 }
 
 extension EndToEnd.ReleaseTests {
-  @Suite("67a7e5d, level 1", .enabled(if: Release.first.isPresent, Release.first.remedy))
-  struct First {
-    private let release = Release.first
+  @Suite(
+    "67a7e5d, level 1",
+    .enabled(if: ReleaseFixture.level1.isPresent, ReleaseFixture.level1.skipReason))
+  struct Level1Tests {
+    private let release = ReleaseFixture.level1
 
-    @Test("programs and scripts written against it get the responses that they know")
+    @Test("its clients and scripts get compatible responses")
     func contract() async throws { try await release.checkContract(steps: 84) }
 
     @Test("its data opens whole, with its history")
@@ -22,14 +24,14 @@ extension EndToEnd.ReleaseTests {
         let old = try await cluster.ctl("get", "app/config/1", "--revision", "45")
         #expect(old.output == "third", "\(old.errors)")
         #expect(try await cluster.client.put("after", "x").revision == Revision(3081))
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
       }
     }
 
     @Test("its snapshot restores")
     func snapshot() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        try await cluster.restore(release.folder + "/before.snap")
+        try await cluster.restore(release.directory + "/before.snap")
         #expect(try await cluster.ctl("ls", "--count").output == "3043\n")
       }
     }
@@ -44,11 +46,11 @@ extension EndToEnd.ReleaseTests {
         let watch = try RawConnection(cluster.vip)
         try watch.send("GET /v1/watch?prefix=job HTTP/1.0\r\nHost: localhost\r\n\r\n")
         let lease = try RawConnection(cluster.vip)
-        let wish = #"{"ttl":"10s"}"#
-        let head = "Host: localhost\r\nContent-Length: \(wish.utf8.count)\r\n\r\n"
-        try lease.send("POST /v1/leases HTTP/1.1\r\n\(head)\(wish)")
+        let body = #"{"ttl":"10s"}"#
+        let head = "Host: localhost\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
+        try lease.send("POST /v1/leases HTTP/1.1\r\n\(head)\(body)")
         let granted = try #require(try lease.reply())
-        let number = try #require(Document(granted.text)["lease"], "\(granted.text)")
+        let number = try #require(JSONFields(granted.text)["lease"], "\(granted.text)")
         try lease.send(
           "PUT /v1/kv/job?lease=\(number) HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"
         )
@@ -62,12 +64,14 @@ extension EndToEnd.ReleaseTests {
     }
   }
 
-  @Suite("d29a9eb, level 3", .enabled(if: Release.second.isPresent, Release.second.remedy))
-  struct Second {
-    private let release = Release.second
-    private let root = Cluster.Login(user: "root", password: "example")
+  @Suite(
+    "d29a9eb, level 3",
+    .enabled(if: ReleaseFixture.level3.isPresent, ReleaseFixture.level3.skipReason))
+  struct Level3Tests {
+    private let release = ReleaseFixture.level3
+    private let root = Cluster.Credentials(user: "root", password: "example")
 
-    @Test("programs and scripts written against it get the responses that they know")
+    @Test("its clients and scripts get compatible responses")
     func contract() async throws { try await release.checkContract(steps: 145) }
 
     @Test("its data opens whole: keys, history, users, roles, leases, locks, service addresses")
@@ -81,16 +85,16 @@ extension EndToEnd.ReleaseTests {
           #expect(old.output == "first", "\(old.errors)")
         }
         #expect(try await cluster.client.put("after", "x").revision == Revision(3014))
-        #expect(try await cluster.client.status().level == Level(3))
-        try await cluster.converges()
+        #expect(try await cluster.client.status().level == FeatureLevel(3))
+        try await cluster.waitForConvergence()
       }
     }
 
     @Test("its snapshot restores")
     func snapshot() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        try await cluster.restore(release.folder + "/before.snap")
-        // It was taken before authentication was enabled.
+        try await cluster.restore(release.directory + "/before.snap")
+        // The snapshot was taken before authentication was enabled.
         try await cluster.client.enableAuthentication(rootPassword: "example")
         cluster.logIn(root)
         #expect(try await cluster.ctl("ls", "--count").output == "1393\n")
@@ -101,15 +105,15 @@ extension EndToEnd.ReleaseTests {
     @Test("its backup directory restores, to its end and to a point in time")
     func backups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let folder = cluster.folder.path
-        try await release.unpackData(into: folder + "/old")
-        let restore = ["restore", folder + "/old/backups"]
+        let directory = cluster.scratch.path
+        try await release.unpackData(into: directory + "/old")
+        let restore = ["restore", directory + "/old/backups"]
         let then = try await cluster.kvctl(restore + ["--at", "2026-12-25 11:36:53Z"])
         #expect(then.output.contains("as of 2026-12-25 11:36:53 UTC"), "\(then.errors)")
-        let newest = try await cluster.kvctl(restore + ["--file", folder + "/newest"])
+        let newest = try await cluster.kvctl(restore + ["--file", directory + "/newest"])
         #expect(newest.output.hasPrefix("2,785 keys at revision 3013,"), "\(newest.errors)")
         cluster.logIn(root)
-        try await cluster.restore(folder + "/newest")
+        try await cluster.restore(directory + "/newest")
         try await release.expectKeys(in: cluster)
         try await expectObjects(["early", "late"], in: cluster)
       }
@@ -119,7 +123,7 @@ extension EndToEnd.ReleaseTests {
     func upgrade() async throws {
       try await Cluster.use(starting: false) { cluster in
         let (upgrade, writer) = try await RollingUpgrade.secureRoundTrip(cluster, from: release)
-        try await upgrade.raiseLevel(from: Level(3))
+        try await upgrade.raiseLevel(from: FeatureLevel(3))
         try await writer.put("u-after", "x")
         let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
         #expect(denied?.code == .permissionDenied)
@@ -135,18 +139,18 @@ extension EndToEnd.ReleaseTests {
       let leases = try await cluster.ctl("lease", "ls").output.split(separator: "\n")
       #expect(leases == ["3011", "3014", "6047", "6050"].prefix(2 * names.count).map { $0[...] })
       let addresses = try await cluster.ctl("address", "ls", "-o", "json").output
-      let facts = [("10.77.0.101", 3011, 1506), ("10.77.0.102", 6047, 3012)]
-      for (name, (address, lease, token)) in zip(names, facts) {
+      let expected = [("10.77.0.101", 3011, 1506), ("10.77.0.102", 6047, 3012)]
+      for (name, (address, lease, token)) in zip(names, expected) {
         #expect(addresses.contains(#""address":"\#(address)","name":"\#(name)""#))
         #expect(try await cluster.client.get("\(name)-leased")?.lease?.number == UInt64(lease))
         #expect(try await cluster.client.get("\(name)-config")?.version == 2)
         let connection = try RawConnection(cluster.endpoint(1))
-        // root:example
+        // The credentials are `root:example` in base64.
         try connection.send(
           "GET /v1/locks/\(name)-lock HTTP/1.1\r\nHost: localhost\r\n"
             + "Authorization: Basic cm9vdDpleGFtcGxl\r\n\r\n")
         #expect(try connection.reply()?.text.contains(#""token":\#(token),"#) == true)
-        cluster.logIn(Cluster.Login(user: name, password: "example"))
+        cluster.logIn(Cluster.Credentials(user: name, password: "example"))
         #expect(try await cluster.client.get("\(name)/1")?.valueText == "value 1 grüße")
         let denied = await #expect(throws: ClientError.self) {
           try await cluster.client.put("\(name)/1", "x")

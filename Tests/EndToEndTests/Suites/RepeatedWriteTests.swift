@@ -3,9 +3,9 @@ import KeyValueClient
 import Testing
 
 extension EndToEnd {
-  @Suite("Writes that come twice, and holders that come late")
+  @Suite("Duplicate writes and stale lock holders")
   struct RepeatedWriteTests {
-    /// Sends a named increment to one node after the other until one answers.
+    /// Sends an increment with the idempotency key `name` to each node in turn until one succeeds.
     private static func add(
       _ name: String, to cluster: Cluster, from first: Int
     ) async throws -> String {
@@ -16,7 +16,7 @@ extension EndToEnd {
           POST /v1/kv/sum/add HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: \(name)\r\n\
           Content-Length: 0\r\n\r\n
           """
-        guard let connection = try? RawConnection(cluster.endpoint(id), patience: 2),
+        guard let connection = try? RawConnection(cluster.endpoint(id), timeout: 2),
           (try? connection.send(request)) != nil, let reply = try? connection.reply(),
           reply.status == 200
         else { return nil }
@@ -42,7 +42,7 @@ extension EndToEnd {
       }
     }
 
-    @Test("two who count under a lock count right, though its holder is frozen again and again")
+    @Test("a counter guarded by a lock stays correct although its holders are frozen repeatedly")
     func frozenHolders() async throws {
       let path = #filePath.split(separator: "/").dropLast(4).joined(separator: "/")
       try await Cluster.use { cluster in

@@ -13,7 +13,8 @@ extension EndToEnd {
       return try connection.reply()?.text ?? ""
     }
 
-    /// What node 1 says to each way of asking for its own state, the key `k` at revision 3.
+    /// Returns node 1's responses to each kind of local read. The current state is key `k` at
+    /// revision 3.
     private static func responses(of cluster: Cluster) async throws -> [String] {
       let node = ["--endpoints", cluster.endpoint(1).description, "--timeout", "3s"]
       let stale = try await cluster.kvctl(["get", "k", "--stale", "-o", "json"] + node)
@@ -61,7 +62,7 @@ extension EndToEnd {
     func alone() async throws {
       try await Cluster.use { cluster in
         for value in ["old", "new"] { try await cluster.client.put("k", value) }
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
         for id in cluster.ids { _ = try await cluster.stop(id) }
         try await Self.startAlone(in: cluster)
         for response in try await Self.responses(of: cluster) {
@@ -77,7 +78,7 @@ extension EndToEnd {
         try probe.send("GET /readyz/serializable_read HTTP/1.1\r\nHost: localhost\r\n\r\n")
         #expect(try probe.reply()?.status == 503)
         try cluster.start(2)
-        _ = try await cluster.serves()
+        _ = try await cluster.waitUntilServing()
         for response in try await Self.responses(of: cluster) {
           #expect(Self.isCurrent(response), "\(response)")
         }

@@ -8,13 +8,13 @@ extension EndToEnd {
     @Test("pipelined requests that waited behind a long poll are denied to a deleted user")
     func pipelined() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let open = cluster.client(
+        let anonymous = cluster.client(
           at: cluster.endpoint(1), deadline: .seconds(60), replyTimeout: .seconds(60))
-        try await open.addUser("ann", password: "secret", roles: ["root"])
-        _ = try await open.takeSnapshot()
-        try await open.enableAuthentication(rootPassword: "secret")
-        let token = try await open.signIn(user: "ann", password: "secret")
-        let connection = try RawConnection(cluster.endpoint(1), patience: 60)
+        try await anonymous.addUser("ann", password: "secret", roles: ["root"])
+        _ = try await anonymous.takeSnapshot()
+        try await anonymous.enableAuthentication(rootPassword: "secret")
+        let token = try await anonymous.signIn(user: "ann", password: "secret")
+        let connection = try RawConnection(cluster.endpoint(1), timeout: 60)
         let paths = ["/v1/status", "/v1/watch?key=a", "/v1/snapshot", "/metrics"]
         try connection.send(
           paths.map {
@@ -41,14 +41,14 @@ extension EndToEnd {
           configuration.credentials = credentials
           return KeyValueClient(configuration)
         }
-        let (open, roles) = (try client(), (1...100).map { "r\($0)" })
-        for role in roles { try await open.addRole(role) }
-        try await open.addUser("ann", password: "secret", roles: roles)
-        try await open.enableAuthentication(rootPassword: "secret")
-        let token = try await open.signIn(user: "ann", password: "secret")
+        let (anonymous, roles) = (try client(), (1...100).map { "r\($0)" })
+        for role in roles { try await anonymous.addRole(role) }
+        try await anonymous.addUser("ann", password: "secret", roles: roles)
+        try await anonymous.enableAuthentication(rootPassword: "secret")
+        let token = try await anonymous.signIn(user: "ann", password: "secret")
         let rotate = ["ca", "rotate", "--data", cluster.data]
-        let begun = try await cluster.kvctl(rotate + ["--compromised", "--yes"])
-        try #require(begun.code == 0, "\(begun.errors)")
+        let started = try await cluster.kvctl(rotate + ["--compromised", "--yes"])
+        try #require(started.code == 0, "\(started.errors)")
         try cluster.start(1)
         let holder = try client(.token(token))
         _ = try await eventually("the token works") { try? await holder.users() }

@@ -8,7 +8,7 @@ extension EndToEnd {
     "kvctl setup without systemd",
     .enabled(if: access("/run/systemd/system", F_OK) != 0, "it would configure this machine"))
   struct SetupTests {
-    /// A machine whose files are all below `root`.
+    /// Returns `kvctl setup` arguments that keep all files below `root`.
     private func setup(in root: String, beside cluster: Cluster) -> [String] {
       [
         "setup", "--host", cluster.host, "--client-port", "7401", "--peer-port", "7411",
@@ -16,10 +16,11 @@ extension EndToEnd {
       ]
     }
 
-    /// Every path below `path`, with the contents of files. Lock files name their last holder.
+    /// Returns every path below `path` with its contents. Lock files are skipped, because they
+    /// record their last holder.
     private func contents(of path: String) -> [String: [UInt8]] {
-      var all = [path: Folder.read(path)]
-      for name in Folder.names(in: path) where name != "lock" {
+      var all = [path: TestDirectory.read(path)]
+      for name in TestDirectory.names(in: path) where name != "lock" {
         all.merge(contents(of: "\(path)/\(name)")) { first, _ in first }
       }
       return all
@@ -28,11 +29,12 @@ extension EndToEnd {
     /// Sends a signal to a join that is waiting for the operator to start the node.
     private func interrupt(
       _ arguments: [String], with signal: Int32, _ cluster: Cluster
-    ) async throws -> Cluster.Run {
+    ) async throws -> Cluster.CommandResult {
       let join = ["--join", cluster.endpoint(1).description]
-      let started = try cluster.begin(try #require(Programs.found).kvctl, arguments + join)
+      let started = try cluster.launch(try #require(BinaryPaths.current).kvctl, arguments + join)
       _ = try await eventually("setup waits for the node") {
-        Folder.text(started.files + ".err").contains("start the node manually") ? true : nil
+        TestDirectory.text(started.outputPrefix + ".err").contains("start the node manually")
+          ? true : nil
       }
       started.process.signal(signal)
       return try await started.finish()
@@ -41,7 +43,7 @@ extension EndToEnd {
     @Test("an interrupted join leaves nothing behind", arguments: [SIGINT, SIGTERM, SIGHUP])
     func interruptedJoin(_ signal: Int32) async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let root = cluster.folder.path + "/machine"
+        let root = cluster.scratch.path + "/machine"
         let arguments = setup(in: root, beside: cluster) + ["--backup", root + "/backups/quoin"]
         let run = try await interrupt(arguments, with: signal, cluster)
         #expect(run.code == 1 && run.errors.contains("interrupted; the setup was undone"), "\(run)")
@@ -52,7 +54,7 @@ extension EndToEnd {
     @Test("a failed join with --reset puts the old data back")
     func reset() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let root = cluster.folder.path + "/machine"
+        let root = cluster.scratch.path + "/machine"
         let arguments = setup(in: root, beside: cluster)
         try #require(try await cluster.kvctl(arguments + ["--plain"]).code == 0)
         let before = contents(of: root)
@@ -67,15 +69,15 @@ extension EndToEnd {
     @Test("the undo of --reset leaves a directory alone that it did not create")
     func foreignDirectory() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let root = cluster.folder.path + "/machine"
+        let root = cluster.scratch.path + "/machine"
         let arguments = setup(in: root, beside: cluster)
         try #require(try await cluster.kvctl(arguments + ["--plain"]).code == 0)
         let other = root + "/lib/quoin/n7"
         for path in [other, other + "/wal"] { try #require(mkdir(path, 0o700) == 0) }
-        try Folder.write([1], to: other + "/wal/1.log")
+        try TestDirectory.write([1], to: other + "/wal/1.log")
         let run = try await cluster.kvctl(
           arguments + ["--reset", "--join", cluster.endpoint(1).description])
-        #expect(run.code != 0 && Folder.read(other + "/wal/1.log") == [1], "\(run)")
+        #expect(run.code != 0 && TestDirectory.read(other + "/wal/1.log") == [1], "\(run)")
       }
     }
 
@@ -85,15 +87,15 @@ extension EndToEnd {
         _ = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
         try cluster.start(1)
         try await cluster.encryptedClient().put("a", "1")
-        let made = try await cluster.kvctl(["member", "token", "--data", cluster.data])
-        let token = try #require(made.output.split(whereSeparator: \.isWhitespace).last)
-        let root = cluster.folder.path + "/machine"
+        let created = try await cluster.kvctl(["member", "token", "--data", cluster.data])
+        let token = try #require(created.output.split(whereSeparator: \.isWhitespace).last)
+        let root = cluster.scratch.path + "/machine"
         let arguments = setup(in: root, beside: cluster)
         try #require(try await cluster.kvctl(arguments + ["--plain"]).code == 0)
         // The token is for node 2: its directory would be written to, and the other removed.
         for other in ["n2", "n3"].map({ "\(root)/lib/quoin/\($0)" }) {
           for path in [other, other + "/wal"] { try #require(mkdir(path, 0o700) == 0) }
-          try Folder.write([1], to: other + "/wal/1.log")
+          try TestDirectory.write([1], to: other + "/wal/1.log")
         }
         let before = contents(of: root)
         let run = try await cluster.kvctl(arguments + ["--reset", "--join", String(token)])
@@ -106,7 +108,7 @@ extension EndToEnd {
     @Test("a failed restore leaves nothing behind")
     func restore() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let (root, saved) = (cluster.folder.path + "/machine", cluster.folder.path + "/saved")
+        let (root, saved) = (cluster.scratch.path + "/machine", cluster.scratch.path + "/saved")
         try #require(try await cluster.ctl("snapshot", "save", saved).code == 0)
         let run = try await cluster.kvctl(
           setup(in: root, beside: cluster) + [
@@ -120,11 +122,12 @@ extension EndToEnd {
     @Test("a node's certificate is rejected wherever a CA is expected")
     func notACA() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let made = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
-        try #require(made.code == 0, "\(made.errors)")
-        let (tls, root) = (cluster.directory(1) + "/tls", cluster.folder.path + "/machine")
-        let leaf = cluster.folder.path + "/leaf.pem"
-        try Folder.write(Folder.read(tls + "/node.pem") + Folder.read(tls + "/node.key"), to: leaf)
+        let created = try await cluster.kvctl(["cluster", "init", "--secure"] + cluster.layout)
+        try #require(created.code == 0, "\(created.errors)")
+        let (tls, root) = (cluster.directory(1) + "/tls", cluster.scratch.path + "/machine")
+        let leaf = cluster.scratch.path + "/leaf.pem"
+        try TestDirectory.write(
+          TestDirectory.read(tls + "/node.pem") + TestDirectory.read(tls + "/node.key"), to: leaf)
         let run = try await cluster.kvctl(setup(in: root, beside: cluster) + ["--ca", leaf])
         #expect(run.code == 2 && run.errors.contains("not a CA certificate"), "\(run)")
         #expect(access(root, F_OK) != 0)

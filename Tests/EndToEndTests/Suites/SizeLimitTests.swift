@@ -9,15 +9,15 @@ import Testing
 extension EndToEnd {
   @Suite("Whatever a cluster accepts, it can restart from, restore, export and import")
   struct SizeLimitTests {
-    private struct Stored: Equatable {
+    private struct StoredItem: Equatable {
       let key: Bytes
       let value: Bytes
       var lease: LeaseID?
     }
 
-    /// Calls that store nothing of a size that the client chooses: they read, remove, or set a
-    /// flag or a number. A new call belongs here or in `CallsAtLimits`.
-    private static let sizeless =
+    /// Routes that store nothing of client-chosen size: they read, delete, or set a flag or a
+    /// number. A new route must be added here or to `CallsAtLimits`.
+    private static let fixedSizeRoutes =
       [
         "compact", "login", "snapshot", "vip/announce", "auth/enable", "auth/disable",
         "users/{name}/revoke", "roles/{name}/forbid", "addresses/{address}/move", "cluster/join",
@@ -37,26 +37,28 @@ extension EndToEnd {
         "maintenance/transfer-leadership", "maintenance/downgrade",
       ].map { "POST /v3/\($0)" }
 
-    private func keys(of cluster: Cluster) async throws -> [Stored] {
+    private func keys(of cluster: Cluster) async throws -> [StoredItem] {
       let client = cluster.client(
         at: cluster.endpoint(1), deadline: .seconds(60), replyTimeout: .seconds(60))
-      var keys: [Stored] = []
+      var keys: [StoredItem] = []
       for try await item in client.range(RangeQuery(range: .all)) {
-        keys.append(Stored(key: item.key, value: item.value, lease: item.lease))
+        keys.append(StoredItem(key: item.key, value: item.value, lease: item.lease))
       }
       return keys
     }
 
-    private func expect(_ wanted: [Stored], in cluster: Cluster, after step: String) async throws {
+    private func expect(_ wanted: [StoredItem], in cluster: Cluster, after step: String)
+      async throws
+    {
       let found = try await keys(of: cluster)
-      // Not in the macro, which would print megabytes.
+      // Compare outside `#expect`, which would print megabytes on failure.
       let isSame = found == wanted
       #expect(isSame, "after \(step): \(found.count) keys, and \(wanted.count) were stored")
     }
 
     @discardableResult
     private func run(_ cluster: Cluster, _ arguments: String...) async throws -> String {
-      let run = try await cluster.kvctl(arguments + cluster.connection + ["--timeout", "60s"])
+      let run = try await cluster.kvctl(arguments + cluster.clientFlags + ["--timeout", "60s"])
       let (code, errors) = (run.code, run.errors)
       try #require(code == 0, "\(arguments): \(errors)")
       return run.output
@@ -69,12 +71,12 @@ extension EndToEnd {
     @Test("every call that creates state, at the size limits", arguments: [1] as [UInt64])
     func everyCall(seed: UInt64) async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let backups = cluster.folder.path + "/backups"
+        let backups = cluster.scratch.path + "/backups"
         try await cluster.create()
         try cluster.start(1, ["--backup-to", backups])
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         _ = try await eventually("there is a snapshot") {
-          Folder.names(in: backups).first { $0.hasSuffix(".snapshot") }
+          TestDirectory.names(in: backups).first { $0.hasSuffix(".snapshot") }
         }
         var calls = CallsAtLimits(cluster, seed: seed)
         try calls.makeAll()
@@ -82,12 +84,12 @@ extension EndToEnd {
         let stored = try await keys(of: cluster)
         let roles = try await run(cluster, "role", "ls")
 
-        let file = cluster.folder.path + "/saved"
+        let file = cluster.scratch.path + "/saved"
         try await run(cluster, "snapshot", "save", file)
         #expect(try await cluster.kvctl(["snapshot", "verify", file]).code == 0)
         _ = try await cluster.stop(1)
         try cluster.start(1)
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         try await expect(stored, in: cluster, after: "a restart")
         #expect(try await run(cluster, "role", "ls") == roles)
 
@@ -115,7 +117,7 @@ extension EndToEnd {
         for (number, size) in sizes.enumerated() {
           try await client.put([UInt8(number)], Bytes(repeating: 0, count: size))
         }
-        let connection = try RawConnection(cluster.endpoint(1), patience: 60)
+        let connection = try RawConnection(cluster.endpoint(1), timeout: 60)
         let read = #"{"range":{"key":"\u0000"}},{"range":{"key":"\u0001"}}"#
         let puts = [1, 3].map { #"{"put":{"key":"\u000\#($0)","value":"","prev":true}}"# }
         let body = #"{"success":[\#(read),\#(puts.joined(separator: ","))]}"#
@@ -135,33 +137,33 @@ extension EndToEnd {
     private func expectEveryRoute(in called: Set<String>) {
       let routes = Routes.table.filter { $0.method == .post || $0.method == .put }
         .map { "\($0.method == .put ? "PUT" : "POST") \($0.path.description)" }
-      let methods = Methods.all.compactMap(\.places.first).map { "POST /v3\($0)" }
-      let missing = Set(routes + methods).subtracting(called).subtracting(Self.sizeless)
+      let methods = RPCMethods.all.compactMap(\.gatewayPaths.first).map { "POST /v3\($0)" }
+      let missing = Set(routes + methods).subtracting(called).subtracting(Self.fixedSizeRoutes)
       #expect(missing.isEmpty, "add them to CallsAtLimits")
     }
 
-    private func copy(_ stored: [Stored], from source: Cluster) async throws {
+    private func copy(_ stored: [StoredItem], from source: Cluster) async throws {
       try await Cluster.use(nodes: 1) { target in
         try await run(target, "import", "--from-etcd", source.endpoint(1).description)
         try await expect(stored, in: target, after: "import --from-etcd")
         try await deleteAll(in: target)
-        let file = target.folder.path + "/export"
-        try Folder.write(Array(try await run(source, "export").utf8), to: file)
+        let file = target.scratch.path + "/export"
+        try TestDirectory.write(Array(try await run(source, "export").utf8), to: file)
         try await run(target, "import", file)
         try await expect(
-          stored.map { Stored(key: $0.key, value: $0.value) }, in: target, after: "import")
+          stored.map { StoredItem(key: $0.key, value: $0.value) }, in: target, after: "import")
       }
     }
 
-    private func restore(_ file: String, _ stored: [Stored]) async throws {
+    private func restore(_ file: String, _ stored: [StoredItem]) async throws {
       try await Cluster.use(nodes: 1, starting: false) { target in
-        let made = try await target.kvctl([
+        let created = try await target.kvctl([
           "snapshot", "restore", file, "--data", target.data, "--members",
           "1=\(target.host):7391/\(target.endpoint(1))", "--vip", target.vip.description,
         ])
-        try #require(made.code == 0, "\(made.errors)")
+        try #require(created.code == 0, "\(created.errors)")
         try target.start(1)
-        try await target.serves()
+        try await target.waitUntilServing()
         try await expect(stored, in: target, after: "snapshot restore")
       }
     }

@@ -5,12 +5,14 @@ import Testing
 extension EndToEnd {
   @Suite("Disaster recovery beside a cluster that still exists")
   struct SplitClusterTests {
-    private func setup(_ cluster: Cluster, _ more: String...) async throws -> Cluster.Run {
+    private func setup(_ cluster: Cluster, _ extraArguments: String...) async throws
+      -> Cluster.CommandResult
+    {
       try await cluster.kvctl(
         [
           "setup", "--plain", "--host", cluster.host, "--networks", "none", "--config",
-          cluster.folder.path + "/new.yaml", "--data", cluster.folder.path + "/new",
-        ] + more)
+          cluster.scratch.path + "/new.yaml", "--data", cluster.scratch.path + "/new",
+        ] + extraArguments)
     }
 
     @Test("a member that demands a login is running; absent members are named")
@@ -22,16 +24,16 @@ extension EndToEnd {
           "POST /v1/auth/enable HTTP/1.1\r\nHost: localhost\r\n"
             + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
         try #require(try enabling.reply()?.status == 200)
-        cluster.logIn(Cluster.Login(user: "root", password: "secret"))
+        cluster.logIn(Cluster.Credentials(user: "root", password: "secret"))
         try await cluster.client.put("a", "1")
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
         #expect(try await cluster.stop(3) == .exit(0))
         let promote = ["site", "promote", "3", "--data", cluster.data, "--yes"]
         for command in [promote, ["recover", "apply", cluster.directory(3), "--yes"]] {
           let run = try await cluster.kvctl(command)
           #expect(run.code == 1 && run.errors.contains("HTTP 401"), "\(run.output)\(run.errors)")
         }
-        try await cluster.serves()
+        try await cluster.waitUntilServing()
         let known = try await cluster.kvctl(promote + ["--user", "root:secret"])
         #expect(known.errors.contains("has a leader"), "\(known.errors)")
 
@@ -48,8 +50,8 @@ extension EndToEnd {
         try await cluster.client(
           at: cluster.endpoint(1), deadline: .seconds(60), replyTimeout: .seconds(60)
         ).enableAuthentication(rootPassword: "secret")
-        cluster.logIn(Cluster.Login(user: "root", password: "secret"))
-        try await cluster.converges()
+        cluster.logIn(Cluster.Credentials(user: "root", password: "secret"))
+        try await cluster.waitForConvergence()
         cluster.killAll()
         let recovery = try await cluster.kvctl(["recover", "apply", cluster.directory(2), "--yes"])
         try #require(recovery.code == 0, "\(recovery)")
@@ -71,8 +73,8 @@ extension EndToEnd {
         try await cluster.client.put("a", "1")
         cluster.killAll()
         let wal = cluster.directory(3) + "/wal/"
-        for name in Folder.names(in: wal) {
-          // A loop of links cannot be opened by root either.
+        for name in TestDirectory.names(in: wal) {
+          // Not even root can open a symlink loop.
           try #require(unlink(wal + name) == 0 && symlink(name, wal + name) == 0)
         }
         let run = try await cluster.kvctl(["recover", "plan"] + [2, 3].map(cluster.directory))
@@ -83,11 +85,11 @@ extension EndToEnd {
     @Test("a restore names running members, and warns that nothing is copied off-site")
     func restore() async throws {
       try await Cluster.use(nodes: 1) { cluster in
-        let file = cluster.folder.path + "/backup"
+        let file = cluster.scratch.path + "/backup"
         try #require(try await cluster.ctl("snapshot", "save", file).code == 0)
         let running = "node 1 at \(cluster.endpoint(1)) responds"
         let restored = try await cluster.kvctl([
-          "snapshot", "restore", file, "--data", cluster.folder.path + "/again", "--members",
+          "snapshot", "restore", file, "--data", cluster.scratch.path + "/again", "--members",
           "1=\(cluster.peer(2))/\(cluster.endpoint(2))",
         ])
         #expect(restored.code == 0 && restored.errors.contains(running), "\(restored.errors)")
@@ -107,12 +109,12 @@ extension EndToEnd {
     @Test("a new cluster that writes to the same directory does not spoil the old one's backups")
     func sharedBackups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let backups = cluster.folder.path + "/backups"
+        let backups = cluster.scratch.path + "/backups"
         func runNewCluster(keys: Int) async throws -> String {
-          Folder.remove(cluster.data)
+          TestDirectory.remove(cluster.data)
           try await cluster.create()
           try cluster.start(1, ["--backup-to", backups, "--backup-keep", "1"])
-          let id = String(try await cluster.serves().cluster.number, radix: 16)
+          let id = String(try await cluster.waitUntilServing().cluster.number, radix: 16)
           for key in 0..<keys { try await cluster.client.put("k\(key)", "v") }
           #expect(try await cluster.stop(1) == .exit(0))
           return id
@@ -133,34 +135,37 @@ extension EndToEnd {
     }
 
     /// Starts a replica that is the only founder.
-    private func startFounder(in cluster: Cluster, _ more: [String]) async throws -> Cluster.Started
+    private func startFounder(in cluster: Cluster, _ extraArguments: [String]) async throws
+      -> Cluster.RunningCommand
     {
-      let (folder, host) = (cluster.folder.path, cluster.host)
-      if !Folder.names(in: folder).contains("secret") {
-        try #require(try await cluster.kvctl(["cluster", "secret", "\(folder)/secret"]).code == 0)
+      let (directory, host) = (cluster.scratch.path, cluster.host)
+      if !TestDirectory.names(in: directory).contains("secret") {
+        try #require(
+          try await cluster.kvctl(["cluster", "secret", "\(directory)/secret"]).code == 0)
       }
-      return try cluster.begin(
-        try #require(Programs.found).kvnode,
+      return try cluster.launch(
+        try #require(BinaryPaths.current).kvnode,
         [
-          "--node-name", host, "--node-data", "\(folder)/1", "--listen-client", "\(host):7379",
+          "--node-name", host, "--node-data", "\(directory)/1", "--listen-client", "\(host):7379",
           "--listen-peer", "\(host):7380", "--cluster-founders", host, "--cluster-secret",
-          "\(folder)/secret",
-        ] + more)
+          "\(directory)/secret",
+        ] + extraArguments)
     }
 
     @Test("a founder with backups of a lost cluster waits for a restore")
     func founderWithBackups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        let backups = cluster.folder.path + "/backups"
-        func run(_ more: String..., until isDone: (String) -> Bool) async throws {
-          Folder.remove(cluster.folder.path + "/1")
-          let node = try await startFounder(in: cluster, ["--backup-to", backups] + more)
-          defer { node.process.end() }
+        let backups = cluster.scratch.path + "/backups"
+        func run(_ extraArguments: String..., until isDone: (String) -> Bool) async throws {
+          TestDirectory.remove(cluster.scratch.path + "/1")
+          let node = try await startFounder(in: cluster, ["--backup-to", backups] + extraArguments)
+          defer { node.process.killAndWait() }
           _ = try await eventually("the founder has decided") {
-            isDone(Folder.text(node.files + ".err")) ? true : nil
+            isDone(TestDirectory.text(node.outputPrefix + ".err")) ? true : nil
           }
         }
-        try await run { _ in Folder.names(in: backups).contains { $0.hasSuffix(".snapshot") } }
+        try await run { _ in TestDirectory.names(in: backups).contains { $0.hasSuffix(".snapshot") }
+        }
         try await run { $0.contains("not founding an empty cluster") }
         try await run("--cluster-restore", backups) { $0.contains("off-site") }
       }

@@ -8,10 +8,10 @@ extension EndToEnd {
   @Suite("Two recovery epochs of one cluster")
   struct SupersededEpochTests {
     private func ctl(
-      _ cluster: Cluster, on ids: [Int], _ words: String...
-    ) async throws -> Cluster.Run {
+      _ cluster: Cluster, on ids: [Int], _ arguments: String...
+    ) async throws -> Cluster.CommandResult {
       let endpoints = ids.map { "\(cluster.endpoint($0))" }.joined(separator: ",")
-      return try await cluster.kvctl(words + ["--endpoints", endpoints])
+      return try await cluster.kvctl(arguments + ["--endpoints", endpoints])
     }
 
     private func recover(_ cluster: Cluster, _ id: Int) async throws {
@@ -82,7 +82,7 @@ extension EndToEnd {
         try await recover(cluster, 2)
         for id in [1, 3] { try await waitUntilSuperseded(cluster, id) }
         try cluster.kill(2)
-        #expect(throws: RawConnection.Failed.self) { try RawConnection(cluster.vip) }
+        #expect(throws: RawConnection.SystemCallError.self) { try RawConnection(cluster.vip) }
         #expect(try metrics(cluster, 1).contains("\nquoin_superseded 1"))
         let status = try await ctl(cluster, on: [1], "status")
         #expect(status.code == 4 && status.output.hasPrefix("superseded"), "\(status.output)")
@@ -132,7 +132,7 @@ extension EndToEnd {
     func drill() async throws {
       try await Cluster.use { cluster in
         try #require(try await cluster.ctl("member", "demote", "3").code == 0)
-        try await cluster.converges()
+        try await cluster.waitForConvergence()
         try await recover(cluster, 3)
         for id in [1, 2] {
           _ = try await eventually("node \(id) alerts", within: .seconds(15)) {
@@ -158,7 +158,7 @@ extension EndToEnd {
         (configuration.deadline, configuration.replyTimeout) = (.seconds(120), .seconds(120))
         try await KeyValueClient(configuration).enableAuthentication(rootPassword: "secret")
         _ = try await eventually("every node has recorded that authentication is enabled") {
-          let names = cluster.ids.map { Folder.names(in: cluster.directory($0)) }
+          let names = cluster.ids.map { TestDirectory.names(in: cluster.directory($0)) }
           return names.allSatisfy { $0.contains("users-sign-in") } ? true : nil
         }
         // Nodes that crash before they meet the later epoch restart without their users.
@@ -183,11 +183,11 @@ extension EndToEnd {
     func hostName() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         let (port, peer) = try Self.freePorts()
-        let made = try await cluster.kvctl([
+        let created = try await cluster.kvctl([
           "cluster", "init", "--secure", "--data", cluster.data, "--nodes", "1", "--vip", "none",
           "--host", "localhost", "--client-base", "\(port)", "--peer-base", "\(peer)",
         ])
-        try #require(made.code == 0, "\(made.errors)")
+        try #require(created.code == 0, "\(created.errors)")
         try cluster.start(1)
         _ = try await eventually("kvctl reaches the node", within: .seconds(15)) {
           let run = try await cluster.kvctl(["status", "--endpoints", "localhost:\(port)"])

@@ -17,7 +17,7 @@ struct FrameTests {
     other = try #require(HardwareAddress("02:00:00:00:00:02"))
   }
 
-  @Test("RFC 5227 §2.3: announcements name the address as sender and as target, to everybody")
+  @Test("RFC 5227 §2.3: announcements are broadcast with the VIP as sender and target")
   func announcement() {
     let head: [UInt8] = [255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0, 1, 8, 6, 0, 1, 8, 0, 6, 4, 0]
     #expect(
@@ -37,7 +37,7 @@ struct FrameTests {
 
   @Test("RFC 4861 §4.4: the unsolicited advertisement, byte for byte")
   func advertisement() {
-    let bytes = NeighbourFrame.announcement(of: vip6, at: own).bytes
+    let bytes = NDPFrame.announcement(of: vip6, at: own).bytes
     let zeros = [UInt8](repeating: 0, count: 12)
     let address: [UInt8] = [0xfd, 0x77] + zeros + [1, 0]
     let head: [UInt8] = [0x33, 0x33, 0, 0, 0, 1, 2, 0, 0, 0, 0, 1, 0x86, 0xdd]
@@ -49,62 +49,62 @@ struct FrameTests {
     #expect(bytes == head + ip + message)
   }
 
-  @Test("RFC 4862 §5.4.2: the probe goes to the solicited-node group, from nobody")
+  @Test("RFC 4862 §5.4.2: the probe is sent from :: to the solicited-node group")
   func solicitation() {
-    let bytes = NeighbourFrame.probe(for: vip6, from: own).bytes
+    let bytes = NDPFrame.probe(for: vip6, from: own).bytes
     #expect(bytes[0..<6] == [0x33, 0x33, 0xff, 0, 1, 0])
     #expect(bytes[22..<38].allSatisfy { $0 == 0 })
     #expect(Array(bytes[38..<54]) == [0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff, 0, 1, 0])
     #expect(bytes.count == 78)
   }
 
-  @Test("what is written is read again")
+  @Test("frames round-trip")
   func roundTrip() {
     for frame in ARPFrame.announcements(of: vip, at: own) + [.probe(for: vip, from: own)] {
       #expect(ARPFrame(frame.bytes + [UInt8](repeating: 0, count: 18)) == frame)
     }
     for frame in [
-      NeighbourFrame.announcement(of: vip6, at: own), .probe(for: vip6, from: own),
+      NDPFrame.announcement(of: vip6, at: own), .probe(for: vip6, from: own),
     ] {
-      #expect(NeighbourFrame(frame.bytes) == frame)
+      #expect(NDPFrame(frame.bytes) == frame)
     }
   }
 
-  @Test("a frame means nothing to its own sender, nor about another address")
+  @Test("a host ignores its own frames and those for other addresses")
   func irrelevant() throws {
     let elsewhere = try #require(IPAddress("10.77.0.101"))
     let frame = ARPFrame.announcements(of: vip, at: other)[0]
     #expect(frame.event(about: vip, to: own) == .claimed(by: other))
     #expect(frame.event(about: vip, to: other) == nil)
     #expect(frame.event(about: elsewhere, to: own) == nil)
-    let advertisement = NeighbourFrame.announcement(of: vip6, at: other)
+    let advertisement = NDPFrame.announcement(of: vip6, at: other)
     #expect(advertisement.event(about: vip6, to: own) == .claimed(by: other))
     #expect(advertisement.event(about: vip6, to: other) == nil)
   }
 
-  @Test("RFC 4861 §7.1: what came through a router, or is damaged, is ignored", arguments: 0..<78)
-  func damage(position: Int) {
-    var bytes = NeighbourFrame.announcement(of: vip6, at: other).bytes
+  @Test("RFC 4861 §7.1: routed or corrupt frames are ignored", arguments: 0..<78)
+  func corruption(position: Int) {
+    var bytes = NDPFrame.announcement(of: vip6, at: other).bytes
     // Ethernet's addresses, and the traffic class and flow label, are not under the checksum.
     if position < 12 || (14..<18).contains(position) { return }
     bytes[position] ^= 0x40
-    #expect(NeighbourFrame(bytes) == nil)
+    #expect(NDPFrame(bytes) == nil)
   }
 
   @Test("an IPv4 host that answers for the address has claimed it")
-  func answer() {
-    let answer = ARPFrame(
+  func replyIsClaim() {
+    let replyIsClaim = ARPFrame(
       operation: .reply, senderHardware: other, sender: vip, targetHardware: own.bytes,
       target: .unspecified(.v4))
-    #expect(answer.event(about: vip, to: own) == .claimed(by: other))
+    #expect(replyIsClaim.event(about: vip, to: own) == .claimed(by: other))
   }
 
-  @Test("RFC 9293 §3.10.7: a tickle is an acknowledgement with its sums right")
+  @Test("RFC 9293 §3.10.7: a tickle is an ACK with valid checksums")
   func tickle() throws {
     let client = try #require(IPAddress("10.77.0.9"))
     let flow = Flow(local: vip, localPort: 7000, remote: client, remotePort: 40_000)
-    let bytes = TickleSegment.bytes(to: flow)
-    // Words of the IP header: 4500 + 28 + 0 + 4000 + 4006 + 0a4d + 0064 + 0a4d + 9 = d9b5 → 26c4…
+    let bytes = TickleACKPacket.bytes(to: flow)
+    // A 20-byte IP header followed by a 20-byte TCP header.
     #expect(bytes.count == 40)
     #expect(InternetChecksum.of(Array(bytes[..<20])) == 0)
     #expect(

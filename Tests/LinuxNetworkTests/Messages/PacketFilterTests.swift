@@ -6,8 +6,8 @@ import Testing
 
 @Suite("Packet filter")
 struct PacketFilterTests {
-  /// Runs the program as bpf(4) describes it; zero lets nothing pass, and so does a load beyond the
-  /// frame.
+  /// Interprets the filter as specified in bpf(4). Zero means that the frame is dropped, which
+  /// includes an out-of-bounds load.
   private func run(_ filter: PacketFilter, over frame: [UInt8]) -> UInt32 {
     var accumulator: UInt32 = 0
     var index = 0
@@ -35,9 +35,9 @@ struct PacketFilterTests {
     return 0
   }
 
-  @Test("every frame that says something about the address passes, and hardly any other")
+  @Test("exactly the frames that mention the address pass")
   func oracle() throws {
-    var dice = Dice(seed: 26)
+    var random = SeededRandom(seed: 26)
     let vip = try #require(IPAddress("10.77.0.100"))
     let vip6 = try #require(IPAddress("fd77::100"))
     let own = try #require(HardwareAddress("02:00:00:00:00:01"))
@@ -46,30 +46,30 @@ struct PacketFilterTests {
     var passed = 0
     for _ in 0..<5000 {
       var frame =
-        ARPFrame.announcements(of: vip, at: other)[Int(dice.below(2))].bytes
+        ARPFrame.announcements(of: vip, at: other)[Int(random.below(2))].bytes
         + [UInt8](repeating: 0, count: 18)
       var frame6 =
-        dice.chance(1, in: 2)
-        ? NeighbourFrame.announcement(of: vip6, at: other).bytes
-        : NeighbourFrame.probe(for: vip6, from: other).bytes
-      // Up to two bytes change; the frame may then be about nothing, or about something else.
-      for _ in 0..<dice.below(3) {
-        frame[14 + Int(dice.below(28))] = UInt8(dice.below(256))
-        frame6[14 + Int(dice.below(64))] = UInt8(dice.below(256))
+        random.chance(1, in: 2)
+        ? NDPFrame.announcement(of: vip6, at: other).bytes
+        : NDPFrame.probe(for: vip6, from: other).bytes
+      // Mutate up to two bytes, which may invalidate the frame or change its address.
+      for _ in 0..<random.below(3) {
+        frame[14 + Int(random.below(28))] = UInt8(random.below(256))
+        frame6[14 + Int(random.below(64))] = UInt8(random.below(256))
       }
-      let meansSomething = ARPFrame(frame)?.event(about: vip, to: own) != nil
-      let speaksOfIt =
+      let hasEvent = ARPFrame(frame)?.event(about: vip, to: own) != nil
+      let mentionsVIP =
         frame[28..<32].elementsEqual(vip.bytes) || frame[38..<42].elementsEqual(vip.bytes)
       let passes = run(filter, over: frame) != 0
-      #expect(passes == speaksOfIt)
-      #expect(passes || !meansSomething)
-      let meansSomething6 = NeighbourFrame(frame6)?.event(about: vip6, to: own) != nil
-      let speaksOfIt6 =
+      #expect(passes == mentionsVIP)
+      #expect(passes || !hasEvent)
+      let hasEvent6 = NDPFrame(frame6)?.event(about: vip6, to: own) != nil
+      let mentionsVIP6 =
         frame6[20] == 58 && [135, 136].contains(frame6[54])
         && frame6[62..<78].elementsEqual(vip6.bytes)
       let passes6 = run(filter6, over: frame6) != 0
-      #expect(passes6 == speaksOfIt6)
-      #expect(passes6 || !meansSomething6)
+      #expect(passes6 == mentionsVIP6)
+      #expect(passes6 || !hasEvent6)
       passed += passes ? 1 : 0
     }
     #expect(passed > 1000)

@@ -6,73 +6,73 @@ import Testing
 
 @Suite("Elections after a broken connection (deviation from §5.2)")
 struct EarlyElectionTests {
-  private let ask = VoteRequest(candidacy: Term(2), lastLog: at(9, 9), isTransfer: false)
+  private let request = VoteRequest(candidacy: Term(2), lastLog: at(9, 9), isTransfer: false)
 
-  /// A node that follows n2 in term 1, and heard it just now.
-  private func follower() throws -> Lone {
-    var lone = Lone()
-    try lone.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
-    return lone
+  /// A follower that has just received a term 1 heartbeat from n2.
+  private func follower() throws -> SingleNodeHarness {
+    var harness = SingleNodeHarness()
+    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    return harness
   }
 
-  @Test("who lost its leader's connection helps another to power, and asks itself")
-  func forsaken() throws {
-    var lone = try follower()
-    try lone.receive(.preVoteRequest(ask), from: n3, term: 1)
-    #expect(lone.effects.preVoteReplies.map(\.granted) == [false])
-    try lone.step(.connectionLost(n2))
-    #expect(lone.effects.preVoteRequests.count == 2, "the first in rank asks at once")
-    try lone.receive(.preVoteRequest(ask), from: n3, term: 1)
-    #expect(lone.effects.preVoteReplies.map(\.granted) == [true])
-    try lone.receive(.voteRequest(ask), from: n3, term: 2)
-    #expect(lone.effects.voteReplies.map(\.granted) == [true])
+  @Test("a follower that loses its leader connection requests and grants pre-votes")
+  func leaderConnectionLost() throws {
+    var harness = try follower()
+    try harness.receive(.preVoteRequest(request), from: n3, term: 1)
+    #expect(harness.effects.preVoteReplies.map(\.granted) == [false])
+    try harness.step(.connectionLost(n2))
+    #expect(harness.effects.preVoteRequests.count == 2, "the first in rank asks at once")
+    try harness.receive(.preVoteRequest(request), from: n3, term: 1)
+    #expect(harness.effects.preVoteReplies.map(\.granted) == [true])
+    try harness.receive(.voteRequest(request), from: n3, term: 2)
+    #expect(harness.effects.voteReplies.map(\.granted) == [true])
   }
 
-  @Test("the loss of another's connection means nothing")
+  @Test("losing the connection to a non-leader has no effect")
   func otherPeer() throws {
-    var lone = try follower()
-    try lone.step(.connectionLost(n3))
-    #expect(lone.effects.everything.isEmpty)
-    try lone.receive(.preVoteRequest(ask), from: n3, term: 1)
-    #expect(lone.effects.preVoteReplies.map(\.granted) == [false])
+    var harness = try follower()
+    try harness.step(.connectionLost(n3))
+    #expect(harness.effects.allMessages.isEmpty)
+    try harness.receive(.preVoteRequest(request), from: n3, term: 1)
+    #expect(harness.effects.preVoteReplies.map(\.granted) == [false])
   }
 
-  @Test("a leader that is heard again is followed again, and nobody else is helped")
-  func heardAgain() throws {
-    var lone = try follower()
-    try lone.step(.connectionLost(n2))
-    try lone.receive(.heartbeat(Heartbeat(round: 2, commit: .zero)), term: 1)
-    #expect(lone.node.leader == n2)
-    try lone.receive(.voteRequest(ask), from: n3, term: 2)
-    #expect(lone.effects.everything.isEmpty)
+  @Test("a new heartbeat restores the leader, and vote requests are ignored again")
+  func leaderReturns() throws {
+    var harness = try follower()
+    try harness.step(.connectionLost(n2))
+    try harness.receive(.heartbeat(Heartbeat(round: 2, commit: .zero)), term: 1)
+    #expect(harness.node.leader == n2)
+    try harness.receive(.voteRequest(request), from: n3, term: 2)
+    #expect(harness.effects.allMessages.isEmpty)
   }
 
-  @Test("a refused early rehearsal is repeated every few milliseconds, and remembers who agreed")
+  @Test("a rejected early pre-vote is retried within milliseconds and keeps its grants")
   func repeats() throws {
-    var lone = Lone(voters: 5)
-    try lone.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
-    try lone.step(.connectionLost(n2))
-    try lone.receive(vote(false), from: n3, term: 1)
-    try lone.receive(vote(false), from: n4, term: 1)
-    try lone.receive(vote(false), from: NodeID(5), term: 1)
-    try lone.receive(vote(true), from: n3, term: 1)
-    lone.now = lone.now + .milliseconds(4)
-    try lone.step(.timePassed)
-    #expect(lone.effects.preVoteRequests.isEmpty)
-    lone.now = lone.now + .milliseconds(1)
-    try lone.step(.timePassed)
-    #expect(lone.effects.preVoteRequests.count == 4)
-    try lone.receive(vote(true), from: n4, term: 1)
-    #expect(lone.node.term == Term(2), "n1, n3 and n4 are three of five")
+    var harness = SingleNodeHarness(voters: 5)
+    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.step(.connectionLost(n2))
+    try harness.receive(vote(false), from: n3, term: 1)
+    try harness.receive(vote(false), from: n4, term: 1)
+    try harness.receive(vote(false), from: NodeID(5), term: 1)
+    try harness.receive(vote(true), from: n3, term: 1)
+    harness.now = harness.now + .milliseconds(4)
+    try harness.step(.timePassed)
+    #expect(harness.effects.preVoteRequests.isEmpty)
+    harness.now = harness.now + .milliseconds(1)
+    try harness.step(.timePassed)
+    #expect(harness.effects.preVoteRequests.count == 4)
+    try harness.receive(vote(true), from: n4, term: 1)
+    #expect(harness.node.term == Term(2), "n1, n3 and n4 are three of five")
   }
 
   private func vote(_ granted: Bool) -> Message {
     .preVoteReply(VoteReply(candidacy: Term(2), granted: granted, leaderSilence: .zero))
   }
 
-  @Test("one broken connection moves nothing while the others hear their leader")
+  @Test("one broken connection does not change the leader")
   func oneConnection() throws {
-    var cluster = Cluster(3)
+    var cluster = RaftTestCluster(3)
     let leader = try cluster.elect()
     let term = cluster[leader].term
     for follower in cluster.ids where follower != leader {
@@ -85,7 +85,7 @@ struct EarlyElectionTests {
   @Test("when a leader's process dies, the next one leads long before an election timeout")
   func crash() throws {
     for (voters, seed) in [(3, 1), (3, 2), (5, 3), (5, 4), (7, 5)] as [(Int, UInt64)] {
-      var cluster = Cluster(voters, seed: seed)
+      var cluster = RaftTestCluster(voters, seed: seed)
       let old = try cluster.elect()
       try cluster.run(for: .milliseconds(70))
       try cluster.crash(old)
@@ -94,20 +94,20 @@ struct EarlyElectionTests {
     }
   }
 
-  @Test("a new leader knows when its voters heard the one before it")
-  func heard() throws {
-    var lone = Lone()
-    lone.now = lone.now + .seconds(2)
-    let start = lone.now
-    try lone.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
-    try lone.step(.connectionLost(n2))
-    lone.now = start + .milliseconds(20)
-    try lone.receive(vote(true), from: n3, term: 1)
-    try lone.step(.ballotDurable(lone.node.ballot))
+  @Test("a new leader records its voters' last contact with the previous leader")
+  func lastLeaderContact() throws {
+    var harness = SingleNodeHarness()
+    harness.now = harness.now + .seconds(2)
+    let start = harness.now
+    try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), term: 1)
+    try harness.step(.connectionLost(n2))
+    harness.now = start + .milliseconds(20)
+    try harness.receive(vote(true), from: n3, term: 1)
+    try harness.step(.ballotDurable(harness.node.ballot))
     let silence = TimeSpan.milliseconds(5)
     let reply = VoteReply(candidacy: Term(2), granted: true, leaderSilence: silence)
-    try lone.receive(.voteReply(reply), from: n3, term: 2)
-    guard case .leader(let leadership) = lone.node.role else {
+    try harness.receive(.voteReply(reply), from: n3, term: 2)
+    guard case .leader(let leadership) = harness.node.role else {
       Issue.record("two of three voted")
       return
     }
@@ -116,11 +116,11 @@ struct EarlyElectionTests {
   }
 }
 
-@Suite("§6.4.1 What a lease counts from")
+@Suite("§6.4.1 Lease start time")
 struct LeaseTests {
   @Test("pitfall 19: the instant at which the round was sent, not when it was answered")
   func sendTime() throws {
-    var cluster = Cluster(3)
+    var cluster = RaftTestCluster(3)
     let leader = try cluster.elect()
     try cluster.run(for: .milliseconds(500))
     for _ in 0..<200 {
@@ -137,7 +137,7 @@ struct LeaseTests {
 
   @Test("a quorum that falls silent renews nothing")
   func silence() throws {
-    var cluster = Cluster(3)
+    var cluster = RaftTestCluster(3)
     let leader = try cluster.elect()
     try cluster.run(for: .milliseconds(500))
     cluster.partition([[leader], cluster.ids.filter { $0 != leader }])
@@ -147,19 +147,19 @@ struct LeaseTests {
     #expect(from <= cut)
   }
 
-  @Test("who does not lead has none, and a leader none before its term's first commit")
+  @Test("only a leader that has committed in its term has a lease")
   func followers() throws {
-    var cluster = Cluster(3)
+    var cluster = RaftTestCluster(3)
     let leader = try cluster.elect()
     for id in cluster.ids where id != leader { #expect(cluster[id].leaseFrom == nil) }
-    var lone = Lone()
-    try lone.lead()
-    #expect(lone.node.isLeader && lone.node.leaseFrom == nil)
+    var harness = SingleNodeHarness()
+    try harness.becomeLeader()
+    #expect(harness.node.isLeader && harness.node.leaseFrom == nil)
   }
 
-  @Test("pitfall 20: a hand-over ends it, is written down and committed, and only then TimeoutNow")
-  func farewell() throws {
-    var cluster = Cluster(3)
+  @Test("pitfall 20: a transfer commits the end of the lease before TimeoutNow")
+  func transferEndsLease() throws {
+    var cluster = RaftTestCluster(3)
     let old = try cluster.elect()
     let term = cluster[old].term
     _ = cluster.servers.update(old) { $0.core?.farewell = [7] }

@@ -6,9 +6,9 @@ import Testing
 
 @Suite("§6 A membership change never costs the quorum")
 struct LiveQuorumTests {
-  enum Failure: CaseIterable { case crash, silence, hungDisk }
+  enum FailureMode: CaseIterable { case crash, silence, hungDisk }
 
-  private var cluster = Cluster(3, learners: 1)
+  private var cluster = RaftTestCluster(3, learners: 1)
   private let leader: NodeID
   private let live: NodeID
   private let failed: NodeID
@@ -20,7 +20,7 @@ struct LiveQuorumTests {
     (self.leader, live, failed) = (leader, followers[0], followers[1])
   }
 
-  private mutating func inject(_ failure: Failure) throws {
+  private mutating func inject(_ failure: FailureMode) throws {
     switch failure {
     case .crash: try cluster.crash(failed)
     case .silence: cluster.partition([cluster.ids.filter { $0 != failed }])
@@ -35,28 +35,29 @@ struct LiveQuorumTests {
     try cluster.run(atMost: .seconds(1)) { $0.hasCommitted(text) }
   }
 
-  private func moved(_ id: NodeID) -> MemberPlace {
-    MemberPlace(id: id, peerAddress: "new\(id.number)", clientAddress: "c\(id.number)")
+  private func moved(_ id: NodeID) -> MemberEndpoints {
+    MemberEndpoints(id: id, peerAddress: "new\(id.number)", clientAddress: "c\(id.number)")
   }
 
   @Test(
     "a live voter is not taken away or moved while another has failed, however recently",
-    arguments: Failure.allCases, 0..<4)
-  mutating func rejected(_ failure: Failure, _ number: Int) throws {
+    arguments: FailureMode.allCases, 0..<4)
+  mutating func rejected(_ failure: FailureMode, _ number: Int) throws {
     let changes: [MembershipChange] = [
       .remove(live), .demote(live), .remove(leader), .move([moved(live)]),
     ]
     try inject(failure)
     let before = cluster[leader].membership
-    let ticket = try cluster.change(changes[number], at: leader)
+    let requestID = try cluster.change(changes[number], at: leader)
     try cluster.run(for: .seconds(1))
-    #expect(cluster.ledger.refusedChanges[ticket] == .wouldLoseQuorum(unavailable: [failed]))
+    #expect(cluster.requests.rejectedChanges[requestID] == .wouldLoseQuorum(unavailable: [failed]))
     #expect(cluster[leader].membership == before)
     try expectProgress()
   }
 
-  @Test("the failed voter can be removed, demoted and moved", arguments: Failure.allCases, 0..<3)
-  mutating func failedVoter(_ failure: Failure, _ number: Int) throws {
+  @Test(
+    "the failed voter can be removed, demoted and moved", arguments: FailureMode.allCases, 0..<3)
+  mutating func failedVoter(_ failure: FailureMode, _ number: Int) throws {
     let changes: [MembershipChange] = [.remove(failed), .demote(failed), .move([moved(failed)])]
     try inject(failure)
     let before = cluster[leader].membership
@@ -71,8 +72,8 @@ struct LiveQuorumTests {
     try inject(.crash)
     try cluster.change(.promote(NodeID(4)), at: leader)
     try cluster.run(for: .seconds(1))
-    cluster.bring(Cluster.member(5))
-    try cluster.change(.replace(failed, with: Cluster.member(5)), at: leader)
+    cluster.addServer(RaftTestCluster.member(5))
+    try cluster.change(.replace(failed, with: RaftTestCluster.member(5)), at: leader)
     try cluster.run(for: .seconds(1))
     #expect(cluster[leader].membership?.voters == [leader, live, NodeID(4), NodeID(5)].sorted())
   }
@@ -82,7 +83,7 @@ struct LiveQuorumTests {
     try inject(.crash)
     cluster.partition([[leader, live, NodeID(5)]])
     try cluster.change(.promote(NodeID(4)), at: leader)
-    // It has every entry, so it would pass for caught up.
+    // The learner has every entry, so its log alone would make it appear caught up.
     try cluster.run(for: .seconds(3))
     #expect(cluster[leader].membership?.voters.count == 3)
     try expectProgress()
@@ -93,7 +94,7 @@ struct LiveQuorumTests {
 
   @Test("a learner that fails just as it has caught up does not become the second of two voters")
   func caughtUpAndGone() throws {
-    var cluster = Cluster(1, learners: 1)
+    var cluster = RaftTestCluster(1, learners: 1)
     let leader = try cluster.elect()
     try cluster.run(for: .milliseconds(200))
     try cluster.change(.promote(n2), at: leader)
@@ -109,10 +110,10 @@ struct LiveQuorumTests {
     try inject(.crash)
     let first = try cluster.change(.demote(live), at: leader)
     let second = try cluster.change(.remove(failed), at: leader)
-    #expect(cluster.ledger.refusedChanges[second] == .changeUnderWay)
+    #expect(cluster.requests.rejectedChanges[second] == .changeUnderWay)
     let heartbeat = Heartbeat(round: 1, commit: .zero, agreed: nil)
     try cluster.deliver(
       .heartbeat(heartbeat), from: live, to: leader, term: cluster[leader].term.next)
-    #expect(cluster.ledger.refusedChanges[first] == .notLeader)
+    #expect(cluster.requests.rejectedChanges[first] == .notLeader)
   }
 }

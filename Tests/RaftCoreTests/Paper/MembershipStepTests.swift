@@ -4,8 +4,8 @@ import Testing
 
 @testable import RaftCore
 
-/// Members, voters and what they wait for, as sets; knows nothing of joint configurations.
-private struct Roster: Equatable {
+/// A set-based reference model of members and voters, without joint configurations.
+private struct MembershipModel: Equatable {
   var members: Set<UInt64>
   var voters: Set<UInt64>
 
@@ -14,8 +14,8 @@ private struct Roster: Equatable {
     voters = Set(membership.voters.map(\.number))
   }
 
-  /// What a change leads to at once; nil: it makes no sense.
-  func after(_ change: MembershipChange) -> Roster? {
+  /// The immediate result of a change, or nil if the change is invalid.
+  func after(_ change: MembershipChange) -> MembershipModel? {
     var next = self
     switch change {
     case .add(let member), .addLearner(let member):
@@ -33,8 +33,8 @@ private struct Roster: Equatable {
     case .replace(let id, let member):
       guard voters.contains(id.number), !members.contains(member.id.number) else { return nil }
       next.members.insert(member.id.number)
-    case .move(let places):
-      guard places.allSatisfy({ members.contains($0.id.number) }) else { return nil }
+    case .move(let endpoints):
+      guard endpoints.allSatisfy({ members.contains($0.id.number) }) else { return nil }
     }
     return next
   }
@@ -42,10 +42,10 @@ private struct Roster: Equatable {
 
 @Suite("D 4.3 Steps from one membership to the next")
 struct MembershipStepTests {
-  private static func change(_ dice: inout Dice) -> MembershipChange {
-    let id = NodeID(1 + dice.below(6))
-    let member = Cluster.member(1 + dice.below(6))
-    switch dice.below(7) {
+  private static func change(_ random: inout SeededRandom) -> MembershipChange {
+    let id = NodeID(1 + random.below(6))
+    let member = RaftTestCluster.member(1 + random.below(6))
+    switch random.below(7) {
     case 0: return .add(member)
     case 1: return .addLearner(member)
     case 2: return .promote(id)
@@ -53,13 +53,13 @@ struct MembershipStepTests {
     case 4: return .remove(id)
     case 5:
       return .move([
-        MemberPlace(id: id, peerAddress: "\(id)-moved:1", clientAddress: "\(id)-moved:2")
+        MemberEndpoints(id: id, peerAddress: "\(id)-moved:1", clientAddress: "\(id)-moved:2")
       ])
     case _: return .replace(id, with: member)
     }
   }
 
-  /// Every set of `all` that decides in `membership`.
+  /// Every subset of nodes 1 to 6 that is a quorum in `membership`.
   private static func quorums(of membership: Membership) -> [Set<UInt64>] {
     (0..<(1 << 6)).compactMap { bits in
       let set = Set((1...6).filter { bits & (1 << ($0 - 1)) != 0 }.map { UInt64($0) })
@@ -68,105 +68,107 @@ struct MembershipStepTests {
     }
   }
 
-  private static func meet(_ one: Membership, _ other: Membership) -> Bool {
+  private static func quorumsOverlap(_ one: Membership, _ other: Membership) -> Bool {
     let others = quorums(of: other)
     return quorums(of: one).allSatisfy { quorum in
       others.allSatisfy { !$0.isDisjoint(with: quorum) }
     }
   }
 
-  @Test("every step does what sets say, or is refused and changes nothing")
+  @Test("every change matches the reference model, or is rejected without effect")
   func steps() {
-    var dice = Dice(seed: 41)
+    var random = SeededRandom(seed: 41)
     for _ in 0..<60 {
-      var membership = Membership(voters: [1, 2, 3].map { Cluster.member($0) })
+      var membership = Membership(voters: [1, 2, 3].map { RaftTestCluster.member($0) })
       for _ in 0..<20 {
-        let change = Self.change(&dice)
-        let expected = Roster(membership).after(change)
-        let next = try? membership.stepping(by: change)
+        let change = Self.change(&random)
+        let expected = MembershipModel(membership).after(change)
+        let next = try? membership.applying(by: change)
         #expect((next == nil) == (expected == nil), "\(change) of \(membership)")
         guard let next else { continue }
         let settled = next.isJoint ? next.leavingJoint : next
-        #expect(Roster(settled) == expected, "\(change) of \(membership)")
+        #expect(MembershipModel(settled) == expected, "\(change) of \(membership)")
         membership = settled
       }
     }
   }
 
-  @Test("every quorum of a configuration meets every quorum of the next one")
-  func quorumsMeet() {
-    var dice = Dice(seed: 42)
+  @Test("quorums of consecutive configurations always intersect")
+  func consecutiveQuorumsOverlap() {
+    var random = SeededRandom(seed: 42)
     for _ in 0..<12 {
-      var membership = Membership(voters: [1, 2, 3].map { Cluster.member($0) })
+      var membership = Membership(voters: [1, 2, 3].map { RaftTestCluster.member($0) })
       for _ in 0..<6 {
         var steps: [Membership] = []
-        if let next = try? membership.stepping(by: Self.change(&dice)) { steps.append(next) }
-        if let candidate = (steps.last ?? membership).prospects.first, steps.last?.isJoint != true {
+        if let next = try? membership.applying(by: Self.change(&random)) { steps.append(next) }
+        if let candidate = (steps.last ?? membership).pendingVoters.first,
+          steps.last?.isJoint != true
+        {
           steps.append((steps.last ?? membership).promoting(candidate.id))
         }
         for next in steps {
-          #expect(Self.meet(membership, next))
+          #expect(Self.quorumsOverlap(membership, next))
           membership = next
         }
         guard membership.isJoint else { continue }
-        #expect(Self.meet(membership, membership.leavingJoint))
+        #expect(Self.quorumsOverlap(membership, membership.leavingJoint))
         membership = membership.leavingJoint
       }
     }
   }
 
-  @Test("a promotion makes a voter, and whom it replaces leaves with the outgoing half")
+  @Test("a promotion adds a voter, and the replaced member leaves after joint consensus")
   func promotion() throws {
-    let three = Membership(voters: [1, 2, 3].map { Cluster.member($0) })
-    let trial = try three.stepping(by: .replace(n3, with: Cluster.member(4)))
-    #expect(trial.voters == three.voters)
-    let joint = trial.promoting(n4)
+    let three = Membership(voters: [1, 2, 3].map { RaftTestCluster.member($0) })
+    let replacing = try three.applying(by: .replace(n3, with: RaftTestCluster.member(4)))
+    #expect(replacing.voters == three.voters)
+    let joint = replacing.promoting(n4)
     #expect(joint.voters == [n1, n2, n4])
     #expect(joint.outgoing == [n1, n2, n3])
     #expect(joint.leavingJoint.members.keys == [n1, n2, n4])
-    // It left by another change meanwhile: a promotion then replaces nobody.
-    let gone = try trial.stepping(by: .remove(n3)).leavingJoint
+    // If n3 was removed in the meantime, the promotion removes no member.
+    let gone = try replacing.applying(by: .remove(n3)).leavingJoint
     #expect(gone.promoting(n4).leavingJoint.voters == [n1, n2, n4])
-    // It was demoted: it is not a voter, and leaves all the same.
-    let demoted = try trial.stepping(by: .demote(n3)).leavingJoint
+    // If n3 was demoted in the meantime, the promotion still removes it.
+    let demoted = try replacing.applying(by: .demote(n3)).leavingJoint
     #expect(demoted.promoting(n4).leavingJoint.members.keys == [n1, n2, n4])
   }
 
-  @Test("another disk demotes a voter first, and is taken as a learner's then")
+  @Test("a voter with a new disk is demoted before the new incarnation is recorded")
   func renewal() throws {
-    let three = Membership(voters: [1, 2, 3].map { Cluster.member($0) })
+    let three = Membership(voters: [1, 2, 3].map { RaftTestCluster.member($0) })
     let disk = DiskIncarnation(999)
-    let joint = try #require(three.renewing(n3, on: disk))
+    let joint = try #require(three.replacingDisk(n3, on: disk))
     #expect(joint.voters == [n1, n2])
-    #expect(joint.members[n3]?.incarnation == Cluster.member(3).incarnation)
-    let renewed = try #require(joint.leavingJoint.renewing(n3, on: disk))
+    #expect(joint.members[n3]?.incarnation == RaftTestCluster.member(3).incarnation)
+    let renewed = try #require(joint.leavingJoint.replacingDisk(n3, on: disk))
     #expect(renewed.learners == [n3])
     #expect(renewed.members[n3]?.incarnation == disk)
-    #expect(renewed.prospects.map(\.id) == [n3])
-    #expect(renewed.renewing(n3, on: disk) == nil)
-    #expect(renewed.renewing(n5, on: disk) == nil)
-    #expect(Membership(voters: [Cluster.member(1)]).renewing(n1, on: disk) == nil)
+    #expect(renewed.pendingVoters.map(\.id) == [n3])
+    #expect(renewed.replacingDisk(n3, on: disk) == nil)
+    #expect(renewed.replacingDisk(n5, on: disk) == nil)
+    #expect(Membership(voters: [RaftTestCluster.member(1)]).replacingDisk(n1, on: disk) == nil)
   }
 
-  @Test("what cannot be is refused with its reason")
-  func refusals() {
-    let one = Membership(voters: [Cluster.member(1)])
+  @Test("invalid changes are rejected with a reason")
+  func rejections() {
+    let one = Membership(voters: [RaftTestCluster.member(1)])
     let same = Member(
       id: n2, incarnation: DiskIncarnation(2), peerAddress: "p1", clientAddress: "c2")
-    #expect(throws: MembershipRefusal.lastVoter(n1)) { try one.stepping(by: .remove(n1)) }
-    #expect(throws: MembershipRefusal.lastVoter(n1)) { try one.stepping(by: .demote(n1)) }
-    #expect(throws: MembershipRefusal.alreadyVoter(n1)) { try one.stepping(by: .promote(n1)) }
-    #expect(throws: MembershipRefusal.notMember(n2)) { try one.stepping(by: .promote(n2)) }
-    #expect(throws: MembershipRefusal.addressTaken(by: n1)) { try one.stepping(by: .add(same)) }
-    #expect(throws: MembershipRefusal.alreadyMember(n1)) {
-      try one.stepping(by: .add(Cluster.member(1)))
+    #expect(throws: MembershipRejection.lastVoter(n1)) { try one.applying(by: .remove(n1)) }
+    #expect(throws: MembershipRejection.lastVoter(n1)) { try one.applying(by: .demote(n1)) }
+    #expect(throws: MembershipRejection.alreadyVoter(n1)) { try one.applying(by: .promote(n1)) }
+    #expect(throws: MembershipRejection.notMember(n2)) { try one.applying(by: .promote(n2)) }
+    #expect(throws: MembershipRejection.addressTaken(by: n1)) { try one.applying(by: .add(same)) }
+    #expect(throws: MembershipRejection.alreadyMember(n1)) {
+      try one.applying(by: .add(RaftTestCluster.member(1)))
     }
-    let most = Membership(
+    let full = Membership(
       members: SortedMap(
-        (1...UInt64(Membership.most)).map { (NodeID($0), Cluster.member($0)) }),
+        (1...UInt64(Membership.most)).map { (NodeID($0), RaftTestCluster.member($0)) }),
       voters: [n1])
-    #expect(throws: MembershipRefusal.tooManyMembers) {
-      try most.stepping(by: .add(Cluster.member(99)))
+    #expect(throws: MembershipRejection.tooManyMembers) {
+      try full.applying(by: .add(RaftTestCluster.member(99)))
     }
   }
 }

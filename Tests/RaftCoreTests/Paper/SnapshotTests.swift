@@ -6,18 +6,19 @@ import Testing
 
 @Suite("§7 Snapshots")
 struct SnapshotTests {
-  /// A cluster whose limits keep no tail, with a leader and some entries everywhere.
-  private static func cluster(tail: Int = 0, seed: UInt64 = 1) throws -> (Cluster, NodeID) {
+  /// A cluster with a leader and ten replicated entries. It retains `tail` bytes of log after a
+  /// snapshot.
+  private static func cluster(tail: Int = 0, seed: UInt64 = 1) throws -> (RaftTestCluster, NodeID) {
     var limits = Limits()
     limits.tailBytes = tail
-    var cluster = Cluster(3, seed: seed, settings: .lan.with(limits))
+    var cluster = RaftTestCluster(3, seed: seed, settings: .lan.with(limits))
     let leader = try cluster.elect()
     for number in 0..<10 { try cluster.propose("x\(number)", at: leader) }
     try cluster.run(for: .milliseconds(500))
     return (cluster, leader)
   }
 
-  @Test("pitfall 38: a snapshot with no tail lets the log start behind it, and replication goes on")
+  @Test("pitfall 38: replication continues after the entire log is compacted")
   func noTail() throws {
     var (cluster, leader) = try Self.cluster()
     for id in cluster.ids { try cluster.takeSnapshot(at: id) }
@@ -36,7 +37,7 @@ struct SnapshotTests {
     #expect(cluster[leader].log.bytes <= 100)
   }
 
-  @Test("a follower that lacks what is compacted gets the snapshot, and then the log behind it")
+  @Test("a follower that lacks compacted entries gets the snapshot, then the log")
   func farBehind() throws {
     var (cluster, leader) = try Self.cluster()
     let follower = try #require(cluster.ids.first { $0 != leader })
@@ -62,14 +63,14 @@ struct SnapshotTests {
     try cluster.takeSnapshot(at: leader)
     cluster.start(follower)
     cluster.network.lossPercent = 30
-    cluster.network.copyPercent = 30
+    cluster.network.duplicatePercent = 30
     try cluster.run(for: .seconds(20))
     cluster.network.lossPercent = 0
     try cluster.run(atMost: .seconds(5)) { $0.hasConverged($0.ids) }
   }
 
-  @Test("the last word of a transfer may be lost: the leader asks again")
-  func lostLastWord() throws {
+  @Test("the leader retries if the final acknowledgement of a transfer is lost")
+  func lostFinalAcknowledgement() throws {
     var (cluster, leader) = try Self.cluster()
     let follower = try #require(cluster.ids.first { $0 != leader })
     try cluster.crash(follower)
@@ -77,53 +78,53 @@ struct SnapshotTests {
     try cluster.run(for: .milliseconds(200))
     try cluster.takeSnapshot(at: leader)
     cluster.start(follower)
-    cluster.network.fate = { envelope in
-      if case .appendReply(.accepted) = envelope.message, envelope.from == follower { return .lose }
-      return .arrive
+    cluster.network.filter = { envelope in
+      if case .appendReply(.accepted) = envelope.message, envelope.from == follower { return .drop }
+      return .deliver
     }
     try cluster.run(atMost: .seconds(5)) { $0[follower].snapshot != nil }
-    cluster.network.fate = { _ in .arrive }
+    cluster.network.filter = { _ in .deliver }
     try cluster.propose("z", at: leader)
     try cluster.run(atMost: .seconds(2)) { $0.hasConverged($0.ids) }
   }
 
   @Test("copies of an answer do not multiply the transfer")
-  func copies() throws {
+  func duplicateReplies() throws {
     var limits = Limits()
     limits.tailBytes = 0
-    var lone = Lone(settings: .lan.with(limits))
-    try lone.leadInEarnest()
-    let descriptor = try Self.compacted(&lone)
-    try lone.receive(
+    var harness = SingleNodeHarness(settings: .lan.with(limits))
+    try harness.becomeLeaderAndCommit()
+    let descriptor = try Self.compacted(&harness)
+    try harness.receive(
       .appendReply(.rejected(previous: at(0, 1), hint: .origin)), from: n3, term: 1)
-    #expect(lone.effects.snapshotSends.map(\.offset) == [0])
+    #expect(harness.effects.snapshotSends.map(\.offset) == [0])
     let reply = SnapshotReply(position: descriptor.position, received: 10)
-    try lone.receive(.snapshotReply(reply), from: n3, term: 1)
-    #expect(lone.effects.snapshotSends.map(\.offset) == [10])
-    try lone.receive(.snapshotReply(reply), from: n3, term: 1)
-    #expect(lone.effects.snapshotSends.isEmpty)
+    try harness.receive(.snapshotReply(reply), from: n3, term: 1)
+    #expect(harness.effects.snapshotSends.map(\.offset) == [10])
+    try harness.receive(.snapshotReply(reply), from: n3, term: 1)
+    #expect(harness.effects.snapshotSends.isEmpty)
   }
 
-  @Test("a receiver that starts over is asked from where it stands, after a silence")
+  @Test("after a timeout, a transfer resumes from the receiver's offset")
   func startsOver() throws {
     var limits = Limits()
     limits.tailBytes = 0
-    var lone = Lone(settings: .lan.with(limits))
-    try lone.leadInEarnest()
-    let descriptor = try Self.compacted(&lone)
-    try lone.receive(
+    var harness = SingleNodeHarness(settings: .lan.with(limits))
+    try harness.becomeLeaderAndCommit()
+    let descriptor = try Self.compacted(&harness)
+    try harness.receive(
       .appendReply(.rejected(previous: at(0, 1), hint: .origin)), from: n3, term: 1)
     for received: UInt64 in [20, 5] {
       let reply = SnapshotReply(position: descriptor.position, received: received)
-      try lone.receive(.snapshotReply(reply), from: n3, term: 1)
+      try harness.receive(.snapshotReply(reply), from: n3, term: 1)
     }
     var offsets: [UInt64] = []
     for _ in 0..<20 {
-      try lone.wait(.milliseconds(50))
-      offsets += lone.effects.snapshotSends.map(\.offset)
-      let round = lone.effects.heartbeats.first?.round ?? 0
+      try harness.wait(.milliseconds(50))
+      offsets += harness.effects.snapshotSends.map(\.offset)
+      let round = harness.effects.heartbeats.first?.round ?? 0
       let reply = HeartbeatReply(round: round, mark: nil, applied: .zero)
-      try lone.receive(.heartbeatReply(reply), from: n2, term: 1)
+      try harness.receive(.heartbeatReply(reply), from: n2, term: 1)
     }
     #expect(offsets == [5])
   }
@@ -132,58 +133,58 @@ struct SnapshotTests {
   func lostAll() throws {
     var limits = Limits()
     limits.tailBytes = 0
-    var lone = Lone(settings: .lan.with(limits))
-    try lone.leadInEarnest()
-    let descriptor = try Self.compacted(&lone)
-    try lone.receive(
+    var harness = SingleNodeHarness(settings: .lan.with(limits))
+    try harness.becomeLeaderAndCommit()
+    let descriptor = try Self.compacted(&harness)
+    try harness.receive(
       .appendReply(.rejected(previous: at(0, 1), hint: .origin)), from: n3, term: 1)
     let whole = SnapshotReply(position: descriptor.position, received: 20)
-    try lone.receive(.snapshotReply(whole), from: n3, term: 1)
+    try harness.receive(.snapshotReply(whole), from: n3, term: 1)
     var offsets: [UInt64] = []
     for _ in 0..<40 {
-      try lone.wait(.milliseconds(50))
-      offsets += lone.effects.snapshotSends.map(\.offset)
-      let round = lone.effects.heartbeats.first?.round ?? 0
-      let asked = lone.effects.appends.map(\.previous)
+      try harness.wait(.milliseconds(50))
+      offsets += harness.effects.snapshotSends.map(\.offset)
+      let round = harness.effects.heartbeats.first?.round ?? 0
+      let issued = harness.effects.appends.map(\.previous)
       let reply = HeartbeatReply(round: round, mark: nil, applied: .zero)
-      try lone.receive(.heartbeatReply(reply), from: n2, term: 1)
-      for previous in asked {
-        try lone.receive(
+      try harness.receive(.heartbeatReply(reply), from: n2, term: 1)
+      for previous in issued {
+        try harness.receive(
           .appendReply(.rejected(previous: previous, hint: .origin)), from: n3, term: 1)
       }
     }
     #expect(offsets == [0, 0, 0])
   }
 
-  @Test("who loses the lead within a turn sends no snapshot in the next leader's term")
+  @Test("a leader deposed within a step sends no snapshot in the new term")
   func losesTheLead() throws {
     var limits = Limits()
     limits.tailBytes = 0
-    var lone = Lone(settings: .lan.with(limits))
-    try lone.leadInEarnest()
-    _ = try Self.compacted(&lone)
-    let refusal = Message.appendReply(.rejected(previous: at(0, 1), hint: .origin))
-    try lone.receive(refusal, from: n3, term: 1)
-    #expect(lone.effects.snapshotSends.count == 1)
-    let position = try #require(lone.node.snapshot?.position)
+    var harness = SingleNodeHarness(settings: .lan.with(limits))
+    try harness.becomeLeaderAndCommit()
+    _ = try Self.compacted(&harness)
+    let rejection = Message.appendReply(.rejected(previous: at(0, 1), hint: .origin))
+    try harness.receive(rejection, from: n3, term: 1)
+    #expect(harness.effects.snapshotSends.count == 1)
+    let position = try #require(harness.node.snapshot?.position)
     let more = Message.snapshotReply(SnapshotReply(position: position, received: 9))
-    let beat = Message.heartbeat(Heartbeat(round: 1, commit: .zero))
-    let effects = lone.node.step(
+    let heartbeat = Message.heartbeat(Heartbeat(round: 1, commit: .zero))
+    let effects = harness.node.step(
       [
         .received(Envelope(from: n3, to: n1, term: Term(1), message: more)),
-        .received(Envelope(from: n2, to: n1, term: Term(2), message: beat)),
-      ], at: lone.now)
+        .received(Envelope(from: n2, to: n1, term: Term(2), message: heartbeat)),
+      ], at: harness.now)
     #expect(effects.relinquish)
     #expect(effects.snapshotSends.isEmpty)
   }
 
   /// Applies and compacts everything the leader has.
-  private static func compacted(_ lone: inout Lone) throws -> SnapshotDescriptor {
-    let membership = try #require(lone.node.membership)
+  private static func compacted(_ harness: inout SingleNodeHarness) throws -> SnapshotDescriptor {
+    let membership = try #require(harness.node.membership)
     let descriptor = SnapshotDescriptor(
-      position: lone.node.log.last, logTime: .zero, membership: membership,
+      position: harness.node.log.last, logTime: .zero, membership: membership,
       cluster: ClusterID(7, epoch: 1), stateHash: 1)
-    try lone.step(.snapshotTaken(descriptor))
+    try harness.step(.snapshotTaken(descriptor))
     return descriptor
   }
 
@@ -193,10 +194,12 @@ struct SnapshotTests {
     let snapshot = SnapshotDescriptor(
       position: at(3, 9), logTime: LogTime(milliseconds: 4), membership: membership,
       cluster: ClusterID(7, epoch: 1), stateHash: 1)
-    let slots = [LogSlot.entry(Lone.genesis(3))] + Lone.entries(2, 2...12).map { .entry($0) }
+    let slots =
+      [LogSlot.entry(SingleNodeHarness.genesis(3))]
+      + SingleNodeHarness.entries(2, 2...12).map { .entry($0) }
     var node = RaftNode(
       id: n1, settings: .lan,
-      recovered: Recovered(
+      recovered: RecoveredRaftState(
         ballot: .blank, incarnation: DiskIncarnation(100), snapshot: snapshot, base: .origin,
         slots: slots), seed: 1, at: Instant(nanoseconds: 0))
     #expect(node.log.last == at(3, 9))

@@ -7,16 +7,16 @@ import Testing
 
 @Suite("Pitfalls: liveness")
 struct LivenessTests {
-  /// Every way to give each of the six directions between three nodes a state.
+  /// Bit masks for all up/down combinations of the six directed links between three nodes.
   static let partitions = Array(0..<64)
 
-  private static func links(_ ids: [NodeID]) -> [Link] {
-    ids.flatMap { a in ids.filter { $0 != a }.map { Link(from: a, to: $0) } }
+  private static func links(_ ids: [NodeID]) -> [DirectedLink] {
+    ids.flatMap { a in ids.filter { $0 != a }.map { DirectedLink(from: a, to: $0) } }
   }
 
-  private static func twoWay(_ cluster: Cluster, _ a: NodeID, _ b: NodeID) -> Bool {
-    cluster.network.cut[Link(from: a, to: b)] == nil
-      && cluster.network.cut[Link(from: b, to: a)] == nil
+  private static func twoWay(_ cluster: RaftTestCluster, _ a: NodeID, _ b: NodeID) -> Bool {
+    cluster.network.cutLinks[DirectedLink(from: a, to: b)] == nil
+      && cluster.network.cutLinks[DirectedLink(from: b, to: a)] == nil
   }
 
   @Test(
@@ -25,7 +25,7 @@ struct LivenessTests {
     arguments: partitions)
   func elects(mask: Int) throws {
     for seed in UInt64(0)..<4 {
-      var cluster = Cluster(3, seed: seed)
+      var cluster = RaftTestCluster(3, seed: seed)
       try cluster.elect()
       for (bit, link) in Self.links(cluster.ids).enumerated() where mask >> bit & 1 == 1 {
         cluster.network.cut(link.from, link.to)
@@ -42,7 +42,7 @@ struct LivenessTests {
     "pitfall 41: a partition of three that leaves one a majority elects within five timeouts",
     arguments: partitions)
   func electsInside(mask: Int) throws {
-    var cluster = Cluster(3, seed: UInt64(mask))
+    var cluster = RaftTestCluster(3, seed: UInt64(mask))
     try cluster.elect()
     for (bit, link) in Self.links(cluster.ids).enumerated() where mask >> bit & 1 == 1 {
       cluster.network.cut(link.from, link.to)
@@ -56,9 +56,9 @@ struct LivenessTests {
       cluster.leader.map { cluster.hasCommittedInTerm($0) } ?? false
     }
     let leader = try #require(cluster.leader)
-    let ticket = try cluster.propose("x", at: leader)
+    let requestID = try cluster.propose("x", at: leader)
     try cluster.run(atMost: .milliseconds(600)) { cluster in
-      cluster.ledger.appended[ticket].map { $0.index <= cluster.oracle.end } ?? false
+      cluster.requests.appended[requestID].map { $0.index <= cluster.oracle.end } ?? false
     }
   }
 
@@ -70,7 +70,7 @@ struct LivenessTests {
     let ids = (1...5).map { NodeID($0) }
     let pairs = ids.flatMap { a in ids.filter { $0 > a }.map { (a, $0) } }
     for graph in (block * 32)..<(block * 32 + 32) {
-      var cluster = Cluster(5, seed: UInt64(graph))
+      var cluster = RaftTestCluster(5, seed: UInt64(graph))
       try cluster.elect()
       try cluster.run(for: .milliseconds(200))
       for (bit, pair) in pairs.enumerated() where graph >> bit & 1 == 0 {
@@ -103,24 +103,24 @@ struct LivenessTests {
     var limits = Limits()
     limits.appendBytes = 64
     limits.appendsInFlight = 2
-    var cluster = Cluster(3, settings: .lan.with(limits))
+    var cluster = RaftTestCluster(3, settings: .lan.with(limits))
     let leader = try cluster.elect()
     let follower = try #require(cluster.ids.first { $0 != leader })
     try cluster.crash(follower)
     for number in 0..<2000 { try cluster.propose("x\(number)", at: leader) }
     try cluster.run(for: .milliseconds(500))
-    var rehearsals = 0
-    cluster.network.delayLeast = .milliseconds(20)
-    cluster.network.delayMost = .milliseconds(25)
+    var preVotes = 0
+    cluster.network.minDelay = .milliseconds(20)
+    cluster.network.maxDelay = .milliseconds(25)
     cluster.start(follower)
     for _ in 0..<100 {
       try cluster.propose("load", at: leader)
       try cluster.run(for: .milliseconds(50))
-      if case .preCandidate = cluster[follower].role { rehearsals += 1 }
+      if case .preCandidate = cluster[follower].role { preVotes += 1 }
     }
-    #expect(rehearsals == 0)
+    #expect(preVotes == 0)
     #expect(cluster.leader == leader)
-    cluster.network.delayMost = .milliseconds(20)
+    cluster.network.maxDelay = .milliseconds(20)
     try cluster.run(atMost: .seconds(120)) { $0.hasConverged($0.ids) }
   }
 
@@ -130,7 +130,7 @@ struct LivenessTests {
     arguments: 0..<6)
   func oneWay(which: Int) throws {
     for seed in UInt64(0)..<10 {
-      var cluster = Cluster(3, seed: seed)
+      var cluster = RaftTestCluster(3, seed: seed)
       try cluster.elect()
       let link = Self.links(cluster.ids)[which]
       cluster.network.cut(link.from, link.to)
@@ -140,7 +140,7 @@ struct LivenessTests {
       let end = cluster.oracle.end
       try cluster.propose("x", at: leader)
       try cluster.run(atMost: .milliseconds(600)) { $0.oracle.end > end }
-      // And it is no see-saw.
+      // Leadership must not flap.
       try cluster.run(for: .seconds(10))
       #expect(cluster.leader == leader)
       #expect(cluster[leader].term == term)
@@ -149,14 +149,14 @@ struct LivenessTests {
 
   @Test("pitfall 17: reads at a leader whose rounds are all lost end when it steps down")
   func lostRounds() throws {
-    var cluster = Cluster(3)
+    var cluster = RaftTestCluster(3)
     let leader = try cluster.elect()
-    cluster.network.fate = { envelope in
-      if case .heartbeat = envelope.message { return .lose }
-      return .arrive
+    cluster.network.filter = { envelope in
+      if case .heartbeat = envelope.message { return .drop }
+      return .deliver
     }
     for _ in 0..<10 { try cluster.read(at: leader) }
     try cluster.run(for: .seconds(1))
-    #expect(cluster.ledger.reads.isEmpty)
+    #expect(cluster.requests.reads.isEmpty)
   }
 }

@@ -4,32 +4,32 @@ import Testing
 
 @testable import RaftCore
 
-@Suite("Pitfalls: who belongs to the cluster")
+@Suite("Pitfalls: membership")
 struct MembershipPitfallTests {
   @Test("pitfall 22: a new leader changes nothing before it committed an entry of its own term")
   func ownTermFirst() throws {
-    var lone = Lone()
-    let won = try lone.lead()
-    try lone.step(.changeMembership(.add(Cluster.member(4)), 9))
-    #expect(lone.effects.refusedChanges.map(\.reason) == [.changeUnderWay])
-    try lone.finish(won)
-    try lone.accept(lone.node.log.last, from: n2)
-    try lone.step(.changeMembership(.add(Cluster.member(4)), 10))
-    #expect(lone.effects.refusedChanges.isEmpty)
-    #expect(lone.effects.appended.map(\.ticket) == [10])
-    #expect(lone.node.membership?.learners == [n4])
+    var harness = SingleNodeHarness()
+    let won = try harness.becomeLeader()
+    try harness.step(.changeMembership(.add(RaftTestCluster.member(4)), 9))
+    #expect(harness.effects.refusedChanges.map(\.reason) == [.changeUnderWay])
+    try harness.completeWrites(won)
+    try harness.accept(harness.node.log.last, from: n2)
+    try harness.step(.changeMembership(.add(RaftTestCluster.member(4)), 10))
+    #expect(harness.effects.refusedChanges.isEmpty)
+    #expect(harness.effects.appended.map(\.ticket) == [10])
+    #expect(harness.node.membership?.learners == [n4])
   }
 
   @Test("pitfall 22: a second change waits until the first one's entry is committed")
   func oneAtATime() throws {
-    var lone = Lone()
-    try lone.leadInEarnest()
-    try lone.step(.changeMembership(.remove(n3), 1))
-    try lone.answerRound(from: n2)
-    #expect(lone.node.membership?.isJoint == true)
-    try lone.step(.changeMembership(.addLearner(Cluster.member(4)), 2))
-    #expect(lone.effects.refusedChanges.map(\.reason) == [.changeUnderWay])
-    try lone.accept(lone.node.log.last, from: n2)
+    var harness = SingleNodeHarness()
+    try harness.becomeLeaderAndCommit()
+    try harness.step(.changeMembership(.remove(n3), 1))
+    try harness.acknowledgeHeartbeat(from: n2)
+    #expect(harness.node.membership?.isJoint == true)
+    try harness.step(.changeMembership(.addLearner(RaftTestCluster.member(4)), 2))
+    #expect(harness.effects.refusedChanges.map(\.reason) == [.changeUnderWay])
+    try harness.accept(harness.node.log.last, from: n2)
   }
 
   @Test("pitfall 25: a promoted learner that has not heard of it gives its vote")
@@ -39,12 +39,12 @@ struct MembershipPitfallTests {
       position: at(0, 1), logTime: .zero, payload: .genesis(ClusterID(7, epoch: 1), known))
     var node = RaftNode(
       id: n1, settings: .lan,
-      recovered: Recovered(
+      recovered: RecoveredRaftState(
         ballot: .blank, incarnation: DiskIncarnation(100), snapshot: nil, base: .origin,
         slots: [.entry(genesis)]), seed: 1, at: Instant(nanoseconds: 0))
-    let ask = VoteRequest(candidacy: Term(2), lastLog: at(1, 4), isTransfer: false)
+    let request = VoteRequest(candidacy: Term(2), lastLog: at(1, 4), isTransfer: false)
     let effects = node.step(
-      .received(Envelope(from: n3, to: n1, term: Term(2), message: .voteRequest(ask))),
+      .received(Envelope(from: n3, to: n1, term: Term(2), message: .voteRequest(request))),
       at: Instant(nanoseconds: 0) + .seconds(1))
     #expect(effects.voteReplies.map(\.granted) == [true])
     #expect(node.nextDeadline == .distantFuture)
@@ -55,16 +55,16 @@ struct MembershipPitfallTests {
     arguments: [2, 3])
   func removedLeaderDies(voters: Int) throws {
     for steps in 0..<60 {
-      var cluster = Cluster(voters, seed: UInt64(steps))
+      var cluster = RaftTestCluster(voters, seed: UInt64(steps))
       let leader = try cluster.elect()
       try cluster.run(for: .milliseconds(100))
       try cluster.change(.remove(leader), at: leader)
       for _ in 0..<(steps / 2) { _ = try cluster.advance() }
-      // What it says last is lost with it, in every other case.
-      if steps % 2 == 1 { cluster.network.fate = { $0.from == leader ? .lose : .arrive } }
+      // In every second run, the leader's final messages are lost.
+      if steps % 2 == 1 { cluster.network.filter = { $0.from == leader ? .drop : .deliver } }
       try cluster.run(for: .milliseconds(2))
       try cluster.crash(leader)
-      cluster.network.fate = { _ in .arrive }
+      cluster.network.filter = { _ in .deliver }
       try cluster.run(for: .seconds(1))
       cluster.start(leader)
       let next = try cluster.elect()
@@ -73,34 +73,34 @@ struct MembershipPitfallTests {
     }
   }
 
-  @Test("pitfall 26: whose log alone has its own removal stands for election, uncounted")
+  @Test("pitfall 26: a node with the only copy of its removal campaigns without its vote")
   func onlyCopyOfOwnRemoval() throws {
     func membership(_ index: UInt64, _ membership: Membership) -> LogSlot {
       .entry(Entry(position: at(1, index), logTime: .zero, payload: .membership(membership)))
     }
-    var lone = Lone()
-    lone.node = RaftNode(
+    var harness = SingleNodeHarness()
+    harness.node = RaftNode(
       id: n1, settings: .lan,
-      recovered: Recovered(
-        ballot: Ballot(term: Term(1), vote: n1), incarnation: DiskIncarnation(100),
+      recovered: RecoveredRaftState(
+        ballot: HardState(term: Term(1), vote: n1), incarnation: DiskIncarnation(100),
         snapshot: nil, base: .origin,
         slots: [
-          .entry(Lone.genesis(2)), membership(2, MembershipTests.joint([1, 2], [2])),
+          .entry(SingleNodeHarness.genesis(2)), membership(2, MembershipTests.joint([1, 2], [2])),
           membership(3, MembershipTests.simple([2])),
-        ]), seed: 1, at: lone.now)
-    try lone.meetDeadline()
-    #expect(lone.effects.preVoteRequests.count == 1)
-    guard case .preCandidate = lone.node.role else { throw Violation("it counted itself") }
-    // Once it knows of the commitment it has no business with elections.
-    try lone.append([], after: at(1, 3), commit: 3, term: 2)
-    try lone.meetDeadline()
-    #expect(lone.effects.preVoteRequests.isEmpty)
-    #expect(lone.node.nextDeadline == .distantFuture)
+        ]), seed: 1, at: harness.now)
+    try harness.advanceToDeadline()
+    #expect(harness.effects.preVoteRequests.count == 1)
+    guard case .preCandidate = harness.node.role else { throw TestViolation("it counted itself") }
+    // The node stops campaigning once its removal is known to be committed.
+    try harness.append([], after: at(1, 3), commit: 3, term: 2)
+    try harness.advanceToDeadline()
+    #expect(harness.effects.preVoteRequests.isEmpty)
+    #expect(harness.node.nextDeadline == .distantFuture)
   }
 
   @Test("pitfall 26: a leader that is demoted leads until that is committed, and not longer")
   func demotedLeader() throws {
-    var cluster = Cluster(3)
+    var cluster = RaftTestCluster(3)
     let leader = try cluster.elect()
     let term = cluster[leader].term
     try cluster.change(.demote(leader), at: leader)
@@ -113,7 +113,7 @@ struct MembershipPitfallTests {
 
   @Test("pitfall 27: a joint configuration whose leader died is left by the next leader")
   func jointLeftBehind() throws {
-    var cluster = Cluster(3, learners: 1)
+    var cluster = RaftTestCluster(3, learners: 1)
     let leader = try cluster.elect()
     try cluster.change(.promote(n4), at: leader)
     try cluster.run(atMost: .seconds(5)) { $0[leader].membership?.isJoint == true }
@@ -126,7 +126,7 @@ struct MembershipPitfallTests {
 
   @Test("pitfall 28: a removed server asks for votes for a minute, and moves nobody's term")
   func disruptive() throws {
-    var cluster = Cluster(4)
+    var cluster = RaftTestCluster(4)
     let leader = try cluster.elect()
     let removed = try #require(cluster.ids.first { $0 != leader })
     try cluster.change(.remove(removed), at: leader)
@@ -138,11 +138,11 @@ struct MembershipPitfallTests {
     #expect(cluster.ids.allSatisfy { cluster[$0].term == term })
   }
 
-  @Test("pitfall 29: an address where nobody listens leaves again, and costs no write")
+  @Test("pitfall 29: an unreachable new member is removed and blocks no write")
   func mistyped() throws {
-    var cluster = Cluster(1)
+    var cluster = RaftTestCluster(1)
     let leader = try cluster.elect()
-    try cluster.change(.add(Cluster.member(9)), at: leader)
+    try cluster.change(.add(RaftTestCluster.member(9)), at: leader)
     try cluster.run(for: .milliseconds(100))
     #expect(cluster[leader].membership?.learners == [NodeID(9)])
     for number in 0..<20 {
@@ -160,15 +160,15 @@ struct MembershipPitfallTests {
   func oneView() throws {
     var limits = Limits()
     limits.tailBytes = 0
-    var cluster = Cluster(3, settings: .lan.with(limits))
+    var cluster = RaftTestCluster(3, settings: .lan.with(limits))
     try cluster.elect()
-    cluster.bring(Cluster.member(4))
+    cluster.addServer(RaftTestCluster.member(4))
     func settle(_ change: MembershipChange) throws {
       try cluster.change(change, at: try cluster.elect())
       try cluster.run(for: .milliseconds(20))
       try cluster.run(atMost: .seconds(10)) { $0.isSettled }
     }
-    try settle(.addLearner(Cluster.member(4)))
+    try settle(.addLearner(RaftTestCluster.member(4)))
     try settle(.promote(n4))
     let removed = cluster.ids.first { $0 != cluster.leader && $0 != n4 } ?? n1
     try settle(.remove(removed))
@@ -186,7 +186,7 @@ struct MembershipPitfallTests {
 
   @Test("pitfall 31: crashes and restarts one by one change no membership")
   func rollingCrashes() throws {
-    var cluster = Cluster(5)
+    var cluster = RaftTestCluster(5)
     try cluster.elect()
     let before = cluster[n1].membership
     for round in 0..<10 {
@@ -206,7 +206,7 @@ struct MembershipPitfallTests {
   @Test("pitfall 3: a replaced disk is demoted, filled and promoted, whenever the leader dies")
   func replacedDisk() throws {
     for steps in stride(from: 0, to: 120, by: 5) {
-      var cluster = Cluster(5, seed: UInt64(steps))
+      var cluster = RaftTestCluster(5, seed: UInt64(steps))
       let leader = try cluster.elect()
       for number in 0..<5 { try cluster.propose("x\(number)", at: leader) }
       try cluster.run(for: .milliseconds(100))
@@ -222,45 +222,46 @@ struct MembershipPitfallTests {
     }
   }
 
-  @Test("pitfall 3: what was said of a stranger's disk is no news when it becomes a member")
+  @Test("pitfall 3: an incarnation reported for a non-member is ignored after it joins")
   func staleDisk() throws {
-    var lone = Lone()
-    try lone.leadInEarnest()
-    try lone.step(.peerDisk(n4, DiskIncarnation(77)))
-    try lone.step(.changeMembership(.addLearner(Cluster.member(4)), 1))
-    try lone.finish(lone.effects)
-    try lone.accept(lone.node.log.last, from: n2)
-    try lone.wait(.milliseconds(60))
-    #expect(lone.node.membership?.members[n4]?.incarnation == Cluster.member(4).incarnation)
-    #expect(lone.node.configurations.effectiveIndex == LogIndex(3))
+    var harness = SingleNodeHarness()
+    try harness.becomeLeaderAndCommit()
+    try harness.step(.peerDisk(n4, DiskIncarnation(77)))
+    try harness.step(.changeMembership(.addLearner(RaftTestCluster.member(4)), 1))
+    try harness.completeWrites(harness.effects)
+    try harness.accept(harness.node.log.last, from: n2)
+    try harness.wait(.milliseconds(60))
+    #expect(
+      harness.node.membership?.members[n4]?.incarnation == RaftTestCluster.member(4).incarnation)
+    #expect(harness.node.configurations.effectiveIndex == LogIndex(3))
   }
 
-  @Test("pitfall 3: a disk that a follower met long ago is no news when it leads")
-  func oldNews() throws {
-    var lone = Lone()
-    try lone.step(.peerDisk(n3, DiskIncarnation(77)))
-    try lone.leadInEarnest()
-    try lone.wait(.milliseconds(60))
-    try lone.answerRound(from: n2)
-    #expect(lone.node.membership?.isJoint == false)
-    try lone.step(.peerDisk(n3, DiskIncarnation(78)))
-    try lone.answerRound(from: n2)
-    #expect(lone.node.membership?.isJoint == true)
+  @Test("pitfall 3: a new leader ignores incarnations that it saw as a follower")
+  func staleIncarnationReport() throws {
+    var harness = SingleNodeHarness()
+    try harness.step(.peerDisk(n3, DiskIncarnation(77)))
+    try harness.becomeLeaderAndCommit()
+    try harness.wait(.milliseconds(60))
+    try harness.acknowledgeHeartbeat(from: n2)
+    #expect(harness.node.membership?.isJoint == false)
+    try harness.step(.peerDisk(n3, DiskIncarnation(78)))
+    try harness.acknowledgeHeartbeat(from: n2)
+    #expect(harness.node.membership?.isJoint == true)
   }
 
-  @Test("pitfall 68: a voter that lost its ballot is demoted, and promoted with its new disk")
-  func lostBallot() throws {
-    var cluster = Cluster(3)
+  @Test("pitfall 68: a voter that lost its hard state is demoted, then promoted again")
+  func lostHardState() throws {
+    var cluster = RaftTestCluster(3)
     let leader = try cluster.elect()
-    let forgetful = try #require(cluster.ids.first { $0 != leader })
+    let victim = try #require(cluster.ids.first { $0 != leader })
     try cluster.propose("x", at: leader)
     try cluster.run(for: .milliseconds(100))
-    try cluster.crash(forgetful)
-    cluster.servers[forgetful]?.disk.loseBallot()
-    cluster.start(forgetful)
-    let disk = cluster.servers[forgetful]?.disk.incarnation
+    try cluster.crash(victim)
+    cluster.servers[victim]?.disk.loseHardState()
+    cluster.start(victim)
+    let disk = cluster.servers[victim]?.disk.incarnation
     try cluster.run(atMost: .seconds(10)) { cluster in
-      cluster.isSettled && cluster[leader].membership?.members[forgetful]?.incarnation == disk
+      cluster.isSettled && cluster[leader].membership?.members[victim]?.incarnation == disk
     }
     #expect(cluster[leader].membership?.voters == cluster.ids)
     try cluster.crash(leader)

@@ -10,27 +10,27 @@ import Testing
 
 @Suite("Authentication and audit in the services")
 struct AuthenticationServiceTests {
-  private let cluster = ServedTrio()
+  private let cluster = APITestCluster()
 
   private func authenticate(
     _ text: String, as role: RequiredRole = .user, for span: TimeSpan = .milliseconds(500)
-  ) -> ServedTrio.Outcome<Caller?> {
+  ) -> APITestCluster.PendingResult<Caller?> {
     cluster.run(cluster.context(at: cluster.follower), for: span) { context, completion in
       context.services.authenticate(
-        .basic(Bytes(text.utf8)), as: role, action: "act", isWanted: { true }, completion)
+        .basic(Bytes(text.utf8)), as: role, action: "act", isStillNeeded: { true }, completion)
     }
   }
 
   /// A change that the follower has not applied when the next request arrives.
-  private func changeUnseen(_ changes: RightsChange...) {
-    cluster.trio.isolate(cluster.follower)
+  private func changeUnseen(_ changes: AuthChange...) {
+    cluster.replicas.isolate(cluster.follower)
     cluster.apply(.rights(changes))
-    cluster.trio.heal()
+    cluster.replicas.heal()
   }
 
   private func write(
     _ operation: Command.Operation, in context: RequestContext? = nil
-  ) -> ServedTrio.Outcome<CommandResult> {
+  ) -> APITestCluster.PendingResult<CommandResult> {
     cluster.run(context ?? cluster.context(at: cluster.follower)) {
       $0.write(operation, WriteOptions(), $1)
     }
@@ -39,8 +39,8 @@ struct AuthenticationServiceTests {
   private var audited: [String] {
     cluster[cluster.follower].events.map { event in
       let keys = event.keys.map { String(decoding: $0, as: UTF8.self) }
-      let words = [event.user ?? "-", event.action, event.detail] + keys + [event.outcome]
-      return words.compactMap(\.self).joined(separator: " ")
+      let fields = [event.user ?? "-", event.action, event.detail] + keys + [event.outcome]
+      return fields.compactMap(\.self).joined(separator: " ")
     }
   }
 
@@ -58,7 +58,7 @@ struct AuthenticationServiceTests {
 
   @Test("a token from a lagging follower is of the current permissions")
   func freshToken() {
-    changeUnseen(ServedTrio.permit("b"))
+    changeUnseen(APITestCluster.permit("b"))
     let login = cluster.run(cluster.context(at: cluster.follower), for: .milliseconds(500)) {
       $0.logIn("ann", password: Bytes("right".utf8), $1)
     }
@@ -67,7 +67,7 @@ struct AuthenticationServiceTests {
 
   @Test("a node without a quorum does not call a password wrong")
   func noQuorum() {
-    cluster.trio.isolate(cluster.follower)
+    cluster.replicas.isolate(cluster.follower)
     cluster.apply(.rights([.addUser("bob", password: nil)]))
     let error = authenticate("bob:right", for: .seconds(4)).error
     #expect(error?.code == .noQuorum && error?.retryable == true && audited.isEmpty)
@@ -76,11 +76,11 @@ struct AuthenticationServiceTests {
   @Test("a credential that a leaderless node has ignored leads to a retry, not to a denial")
   func ignoredCredential() throws {
     cluster.apply(.rights([.disable]))
-    cluster.trio.isolate(cluster.follower)
+    cluster.replicas.isolate(cluster.follower)
     cluster.apply(.rights([.enable]))
-    cluster.pass(.seconds(2))
+    cluster.advance(.seconds(2))
     try #require(authenticate("ann:right").value == .some(nil))
-    cluster.trio.heal()
+    cluster.replicas.heal()
     let services = cluster[cluster.follower].services
     let context = RequestContext(services, caller: nil, timeout: .seconds(5))
     let put = cluster.run(context, for: .seconds(2)) { $0.write(.put("a"), WriteOptions(), $1) }
@@ -122,7 +122,7 @@ struct AuthenticationServiceTests {
       .rights([.permit(role: "r", Permission(.readAndWrite, on: .prefix(Bytes("b".utf8))))]))
     _ = write(.service(.drain(NodeID(2), true)))
     cluster.context(at: cluster.follower).submit(.changeMembership(.remove(NodeID(2)))) { _ in }
-    cluster.pass(.milliseconds(50))
+    cluster.advance(.milliseconds(50))
     #expect(
       audited == [
         "ann put a1 lease_not_found", "ann permit r more readwrite b c permission_denied",
@@ -136,10 +136,10 @@ struct AuthenticationServiceTests {
     let context = cluster.context(at: cluster.follower)
     context.write(.put("a1")) { _ in }
     context.end()
-    cluster.pass(.milliseconds(50))
-    cluster.trio.cut = [[UInt64(cluster.leader), UInt64(cluster.follower)]]
+    cluster.advance(.milliseconds(50))
+    cluster.replicas.cutLinks = [[UInt64(cluster.leader), UInt64(cluster.follower)]]
     _ = write(.put("a2"), in: cluster.context(at: cluster.follower, timeout: 1))
-    cluster.pass(.seconds(2))
+    cluster.advance(.seconds(2))
     #expect(cluster.keys("a") == ["a1", "a2"])
     #expect(audited == ["ann put a1 done", "ann put a2 unknown"])
   }
@@ -185,7 +185,7 @@ struct AuthenticationServiceTests {
   func deadline() {
     let context = cluster.context(at: cluster.follower)
     context.limitDuration(to: .milliseconds(50))
-    cluster.pass(.milliseconds(50))
+    cluster.advance(.milliseconds(50))
     let error = write(.put("a"), in: context).error
     #expect(error?.code == .timeout && error?.outcome == .notApplied && cluster.keys("a").isEmpty)
   }

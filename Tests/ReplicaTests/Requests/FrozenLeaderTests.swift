@@ -10,14 +10,15 @@ import Testing
 
 @Suite("Requests that were forwarded to a frozen leader")
 struct FrozenLeaderTests {
-  private let cluster = ServedTrio()
+  private let cluster = APITestCluster()
 
-  /// The response within three seconds, of a request that would wait for thirty.
+  /// Isolates the leader, submits a request with a 30 s timeout, and returns any response within 3
+  /// s.
   private func response(to request: ClientRequest) -> ClientReply.Body? {
-    cluster.trio.isolate(cluster.leader)
+    cluster.replicas.isolate(cluster.leader)
     var body: ClientReply.Body?
     cluster.context(at: cluster.follower, timeout: 30).submit(request) { body = $0.body }
-    cluster.pass(.seconds(3))
+    cluster.advance(.seconds(3))
     return body
   }
 

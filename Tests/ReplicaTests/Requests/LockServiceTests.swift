@@ -10,13 +10,13 @@ import Testing
 
 @Suite("Locks and elections through the services")
 struct LockServiceTests {
-  private let cluster = ServedTrio()
+  private let cluster = APITestCluster()
 
   private func acquire(
     _ name: String = "a", _ lease: LockAcquisition.Lease, scope: LockQueue.Scope = .prefix,
     _ options: LockWaiter.Options = .init(), in context: RequestContext? = nil,
     for span: TimeSpan = .milliseconds(100)
-  ) -> ServedTrio.Outcome<LockAcquisition.Grant> {
+  ) -> APITestCluster.PendingResult<LockAcquisition.Grant> {
     let acquisition = LockAcquisition(LockQueue(Bytes(name.utf8), scope: scope), lease: lease)
     return cluster.run(context ?? cluster.context(at: cluster.follower), for: span) {
       LockWaiter.acquire(acquisition, options, in: $0, $1)
@@ -30,10 +30,10 @@ struct LockServiceTests {
     #expect(acquire("a", existing(1)).value != nil)
     let waiter = acquire("a", existing(2))
     for round in 0..<10 { cluster.apply(.put("a/1", "\(round)", lease: LeaseID(1))) }
-    #expect(waiter.result == nil && cluster.trio[cluster.follower].replica.watchCount == 1)
+    #expect(waiter.result == nil && cluster.replicas[cluster.follower].replica.watchCount == 1)
     cluster.apply(.lease(.revoke(LeaseID(1))))
     #expect(waiter.value?.key == Bytes("a/2".utf8))
-    #expect(cluster.leftovers == 0)
+    #expect(cluster.openResourceCount == 0)
   }
 
   @Test(
@@ -45,8 +45,8 @@ struct LockServiceTests {
     let context = cluster.context(at: cluster.follower)
     _ = acquire("a", lease, in: context, for: .milliseconds(5 * steps))
     context.end()
-    cluster.pass(.milliseconds(100))
-    #expect(cluster.keys("a/") == ["a/1"] && cluster.leftovers == 0)
+    cluster.advance(.milliseconds(100))
+    #expect(cluster.keys("a/") == ["a/1"] && cluster.openResourceCount == 0)
     #expect((cluster.store.lease(LeaseID(2)) == nil) == ownsLease)
   }
 
@@ -55,12 +55,12 @@ struct LockServiceTests {
     _ = acquire("a", existing(1))
     let context = cluster.context(at: cluster.follower)
     _ = acquire("a", existing(2), in: context)
-    cluster.trio.isolate(cluster.follower)
+    cluster.replicas.isolate(cluster.follower)
     context.end()
-    cluster.pass(.seconds(3))
-    cluster.trio.heal()
-    cluster.pass(.seconds(4))
-    #expect(cluster.keys("a/") == ["a/1"] && cluster.leftovers == 0)
+    cluster.advance(.seconds(3))
+    cluster.replicas.heal()
+    cluster.advance(.seconds(4))
+    #expect(cluster.keys("a/") == ["a/1"] && cluster.openResourceCount == 0)
   }
 
   @Test("giving up at one node does not take the lock that the client got at another")
@@ -70,7 +70,7 @@ struct LockServiceTests {
     _ = acquire("a", existing(2), in: first)
     let second = acquire("a", .existing(LeaseID(2)), in: cluster.context(at: cluster.other))
     first.end()
-    cluster.pass(.milliseconds(100))
+    cluster.advance(.milliseconds(100))
     cluster.apply(.lease(.revoke(LeaseID(1))))
     #expect(second.value != nil && cluster.keys("a/") == ["a/2"])
   }
@@ -78,15 +78,15 @@ struct LockServiceTests {
   @Test("a waiter outlasts a loss of quorum, unless it has set a limit")
   func outage() {
     _ = acquire("a", existing(1))
-    let patient = acquire("a", existing(2))
+    let unlimited = acquire("a", existing(2))
     let limited = acquire("a", existing(3), .init(outageTolerance: .seconds(1)))
-    for node in 1...2 { cluster.trio.isolate(node) }
-    cluster.pass(.seconds(15))
-    #expect(patient.result == nil && limited.error?.code == .noQuorum)
-    cluster.trio.heal()
-    cluster.pass(.seconds(3))
+    for node in 1...2 { cluster.replicas.isolate(node) }
+    cluster.advance(.seconds(15))
+    #expect(unlimited.result == nil && limited.error?.code == .noQuorum)
+    cluster.replicas.heal()
+    cluster.advance(.seconds(3))
     cluster.apply(.lease(.revoke(LeaseID(1))))
-    #expect(patient.value != nil && cluster.keys("a/") == ["a/2"])
+    #expect(unlimited.value != nil && cluster.keys("a/") == ["a/2"])
   }
 
   @Test("a waiter's new lease is renewed while it waits, and revoked when the wait is over")
@@ -95,18 +95,18 @@ struct LockServiceTests {
     let lease = LockAcquisition.Lease.new(LeaseID(2), timeToLive: 1000, idempotencyKey: nil)
     let waiter = acquire("a", lease, .init(wait: .seconds(4)), for: .seconds(3))
     #expect(waiter.result == nil && cluster.keys("a/") == ["a/1", "a/2"])
-    cluster.pass(.milliseconds(1200))
+    cluster.advance(.milliseconds(1200))
     #expect(waiter.error?.code == .locked && cluster.keys("a/") == ["a/1"])
-    #expect(cluster.leftovers == 0)
+    #expect(cluster.openResourceCount == 0)
   }
 
   @Test("more waiters than a node has scans keep their positions through a loss of quorum")
   func manyWaiters() {
     let waiters = (1...320).map { acquire("a", existing($0), for: .milliseconds(20)) }
-    cluster.trio.isolate(cluster.follower)
-    cluster.pass(.seconds(8))
-    cluster.trio.heal()
-    cluster.pass(.seconds(3))
+    cluster.replicas.isolate(cluster.follower)
+    cluster.advance(.seconds(8))
+    cluster.replicas.heal()
+    cluster.advance(.seconds(3))
     #expect(waiters.compactMap(\.error).isEmpty && cluster.keys("a/").count == 320)
   }
 
@@ -128,9 +128,9 @@ struct LockServiceTests {
   func removedNode() {
     _ = acquire("a", existing(1))
     let waiter = acquire("a", existing(2))
-    cluster.trio.isolate(cluster.follower)
-    cluster.trio.step(cluster.follower, .rejected(by: NodeID(UInt64(cluster.leader))))
-    cluster.pass(.seconds(10))
+    cluster.replicas.isolate(cluster.follower)
+    cluster.replicas.step(cluster.follower, .rejected(by: NodeID(UInt64(cluster.leader))))
+    cluster.advance(.seconds(10))
     #expect(waiter.error == .notMember)
   }
 
@@ -140,7 +140,7 @@ struct LockServiceTests {
       LeaseID(2), timeToLive: 60_000, idempotencyKey: idempotencyKey.map { Bytes($0.utf8) })
     let error = acquire("b", lease).error
     #expect(error?.code == .permissionDenied && error?.message.contains("'b/'") == true)
-    #expect(cluster.store.lease(LeaseID(2)) == nil && cluster.leftovers == 0)
+    #expect(cluster.store.lease(LeaseID(2)) == nil && cluster.openResourceCount == 0)
   }
 
   @Test("a nested name blocks only under etcd's prefix rule")
@@ -169,7 +169,7 @@ struct LockServiceTests {
     for id in 1...2 as ClosedRange<UInt64> { cluster.apply(.lease(.revoke(LeaseID(id)))) }
     #expect(leaders == [nil, LeaseID(1), LeaseID(2), nil])
     context.end()
-    cluster.pass(.milliseconds(10))
-    #expect(cluster.leftovers == 0)
+    cluster.advance(.milliseconds(10))
+    #expect(cluster.openResourceCount == 0)
   }
 }

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Revoking all tokens")
 struct TokenRevocationTests {
-  private let cluster = ServedTrio()
+  private let cluster = APITestCluster()
 
   private func record(_ salt: UInt8) -> PasswordRecord {
     PasswordRecord(salt: [salt], cost: 1, passes: 1, publicKey: [1])
@@ -19,17 +19,17 @@ struct TokenRevocationTests {
 
   @Test("it keeps passwords, ends open watches, and takes more users than one command holds")
   func manyUsers() throws {
-    // They sort after root, whose own credential must last until the end.
+    // These names sort after root, whose credential must stay valid until all are revoked.
     let names = (1000..<2100).map { "u\($0)" }
     for half in [names.prefix(550), names.dropFirst(550)] {
       cluster.apply(.rights(half.map { .addUser($0, password: record(7)) }))
     }
     cluster.apply(.rights([.grant(role: "app", to: "u2099")]))
-    var ending: ClientError?
+    var watchError: ClientError?
     let watch = WatchSubscription(
       .watch(WatchQuery(range: .prefix(Bytes("a".utf8)))), .init(),
       in: cluster.context(at: cluster.other, as: caller("u2099")))
-    watch.next { _ in watch.next { if case .end(let error) = $0 { ending = error } } }
+    watch.next { _ in watch.next { if case .end(let error) = $0 { watchError = error } } }
     let before = cluster.store.rights
     let context = cluster.context(at: cluster.follower, as: caller("root"))
     let outcome = cluster.run(context, for: .seconds(1)) { $0.revokeTokens($1) }
@@ -39,7 +39,7 @@ struct TokenRevocationTests {
       let (old, new) = (try #require(before.entry(of: name)), try #require(after.entry(of: name)))
       #expect(new.password == old.password && new.number != old.number)
     }
-    #expect(ending?.code == .unauthenticated)
+    #expect(watchError?.code == .unauthenticated)
   }
 
   @Test("only root may do it")
@@ -55,7 +55,7 @@ struct TokenRevocationTests {
     let other = cluster.context(at: cluster.leader, as: .cluster)
     let outcome = cluster.run(context, for: .milliseconds(5)) { $0.revokeTokens($1) }
     other.write(.rights([.setPassword("bob", record(2))])) { _ in }
-    cluster.pass(.milliseconds(200))
+    cluster.advance(.milliseconds(200))
     #expect(outcome.error?.code == .changeUnderWay)
   }
 }

@@ -10,11 +10,11 @@ import Testing
 
 @Suite("Web sessions through the services")
 struct WebSessionServiceTests {
-  private let cluster = ServedTrio()
+  private let cluster = APITestCluster()
 
   private func create(
     key: Bytes? = nil, in context: RequestContext? = nil, for span: TimeSpan = .milliseconds(100)
-  ) -> ServedTrio.Outcome<WebSession> {
+  ) -> APITestCluster.PendingResult<WebSession> {
     cluster.run(context ?? cluster.context(at: cluster.follower), for: span) {
       WebSessionService($0, WriteOptions(idempotencyKey: key))
         .create(user: Bytes("eve".utf8), value: [], timeToLive: 2000, $1)
@@ -37,7 +37,7 @@ struct WebSessionServiceTests {
       }
       #expect(update.value != nil)
     }
-    cluster.pass(.seconds(3))
+    cluster.advance(.seconds(3))
     #expect(cluster.keys("").isEmpty)
   }
 
@@ -57,7 +57,7 @@ struct WebSessionServiceTests {
     if steps == nil { cluster.apply(.rights([.revoke(role: "app", from: "ann")])) }
     _ = create(in: context, for: .milliseconds(5 * (steps ?? 20)))
     context.end()
-    cluster.pass(.milliseconds(100))
-    #expect(cluster.store.leases(after: nil).leases.isEmpty && cluster.leftovers == 0)
+    cluster.advance(.milliseconds(100))
+    #expect(cluster.store.leases(after: nil).leases.isEmpty && cluster.openResourceCount == 0)
   }
 }

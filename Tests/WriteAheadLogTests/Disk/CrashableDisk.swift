@@ -2,139 +2,137 @@ import BinaryCodec
 import Determinism
 import WriteAheadLog
 
-/// A disk in memory that forgets like a real one: until a sync, any subset of the sectors written
-/// and of the names changed may survive a crash, and a sector may be torn at any byte.
+/// An in-memory disk with realistic crash behavior: any subset of the unsynced sectors and
+/// directory changes may survive a crash, and a sector may be torn at any byte.
 final class CrashableDisk: FileSystem {
-  /// Something whose name a directory holds.
-  enum Node {
+  enum DirectoryEntry {
     case directory
     case file(Inode)
   }
-  /// One change of a directory that is not durable yet.
-  struct NameChange {
+  /// A directory change that has not been synced.
+  struct DirectoryChange {
     let directory: String
     let removed: String?
-    let added: (name: String, node: Node)?
-    /// A sync that failed was to keep it: no later one does, whatever it says.
-    var isGivenUp = false
+    let added: (name: String, node: DirectoryEntry)?
+    /// Set when a sync covering this change fails. Later syncs succeed without persisting it.
+    var isAbandoned = false
   }
 
-  private(set) var names: [String: Node] = [:]
-  private var durableNames: [String: Node] = [:]
-  private var unsyncedNames: [NameChange] = []
+  private(set) var names: [String: DirectoryEntry] = [:]
+  private var durableNames: [String: DirectoryEntry] = [:]
+  private var unsyncedNames: [DirectoryChange] = []
 
-  /// Calls that change the disk, so far.
+  /// The number of mutating disk operations so far.
   private(set) var steps = 0
-  /// The power fails in this step: what it was about to do may survive in part.
+  /// The step at which power fails. That step's effect may partially survive.
   var crashStep: Int?
-  /// These steps fail and the machine goes on.
-  var faults: [Int: FileFault] = [:]
+  /// Errors to inject, by step number. The disk stays up after them.
+  var faults: [Int: FileSystemError] = [:]
   private(set) var isDown = false
-  /// Bytes of all files together.
+  /// The limit on the total size of all files, in bytes.
   var capacity = Int.max
-  /// Bytes that were asked for, so far.
   var bytesRead = 0
-  /// Sectors that the medium has lost, by path.
+  /// Sectors whose reads fail with EIO, by path.
   var unreadable: [String: Set<Int>] = [:]
-  /// Files that take nothing more.
+  /// Paths whose writes fail with EIO.
   var unwritable: Set<String> = []
-  /// What each step was, for messages and for tests of the order.
+  /// A description of each step, for failure messages and ordering assertions.
   private(set) var trace: [String] = []
 
   init() {}
 
-  private init(names: [String: Node]) {
+  private init(names: [String: DirectoryEntry]) {
     self.names = names
     durableNames = names
   }
 
-  /// Counts a step; true when the power fails in it.
-  func step(_ what: String) throws(FileFault) -> Bool {
-    try refuseIfDown(what)
+  /// Records a step and returns true if power fails during it.
+  func step(_ operation: String) throws(FileSystemError) -> Bool {
+    try rejectIfDown(operation)
     steps += 1
-    trace.append(what)
+    trace.append(operation)
     if let fault = faults[steps] { throw fault }
     isDown = steps == crashStep
     return isDown
   }
 
-  func refuseIfDown(_ what: String) throws(FileFault) {
-    if isDown { throw .io(path: what, operation: "power", code: 0) }
+  func rejectIfDown(_ operation: String) throws(FileSystemError) {
+    if isDown { throw .io(path: operation, operation: "power", code: 0) }
   }
 
-  func finish(_ crashes: Bool) throws(FileFault) {
+  func finish(_ crashes: Bool) throws(FileSystemError) {
     if crashes { throw .io(path: "", operation: "power", code: 0) }
   }
 
   // MARK: FileSystem
 
-  func create(_ path: String) throws(FileFault) -> CrashableFile {
+  func create(_ path: String) throws(FileSystemError) -> CrashableFile {
     let crashes = try step("create \(path)")
     guard names[path] == nil else { throw .exists(path: path) }
     let inode = Inode()
-    change(NameChange(directory: parent(path), removed: nil, added: (path, .file(inode))))
+    change(DirectoryChange(directory: parent(path), removed: nil, added: (path, .file(inode))))
     try finish(crashes)
     return CrashableFile(self, inode, path)
   }
 
-  func open(_ path: String) throws(FileFault) -> CrashableFile {
-    try refuseIfDown("open \(path)")
+  func open(_ path: String) throws(FileSystemError) -> CrashableFile {
+    try rejectIfDown("open \(path)")
     guard case .file(let inode) = names[path] else { throw .notFound(path: path) }
     return CrashableFile(self, inode, path)
   }
 
-  func createDirectory(_ path: String) throws(FileFault) {
+  func createDirectory(_ path: String) throws(FileSystemError) {
     let crashes = try step("mkdir \(path)")
     if names[path] == nil {
-      change(NameChange(directory: parent(path), removed: nil, added: (path, .directory)))
+      change(DirectoryChange(directory: parent(path), removed: nil, added: (path, .directory)))
     }
     try finish(crashes)
   }
 
-  func list(_ path: String) throws(FileFault) -> [String] {
-    try refuseIfDown("list \(path)")
+  func list(_ path: String) throws(FileSystemError) -> [String] {
+    try rejectIfDown("list \(path)")
     let found = names.keys.filter { parent($0) == path }
     return found.map { String($0.dropFirst(path.isEmpty ? 0 : path.utf8.count + 1)) }
   }
 
-  func rename(_ path: String, to target: String) throws(FileFault) {
+  func rename(_ path: String, to target: String) throws(FileSystemError) {
     let crashes = try step("rename \(path) to \(target)")
     guard let node = names[path] else { throw .notFound(path: path) }
-    change(NameChange(directory: parent(path), removed: path, added: (target, node)))
+    change(DirectoryChange(directory: parent(path), removed: path, added: (target, node)))
     try finish(crashes)
   }
 
-  func remove(_ path: String) throws(FileFault) {
+  func remove(_ path: String) throws(FileSystemError) {
     let crashes = try step("remove \(path)")
     guard names[path] != nil else { throw .notFound(path: path) }
-    change(NameChange(directory: parent(path), removed: path, added: nil))
+    change(DirectoryChange(directory: parent(path), removed: path, added: nil))
     try finish(crashes)
   }
 
-  func syncDirectory(_ path: String) throws(FileFault) {
+  func syncDirectory(_ path: String) throws(FileSystemError) {
     do {
       try finish(try step("sync directory \(path)"))
     } catch {
-      for place in unsyncedNames.indices where !isDown && unsyncedNames[place].directory == path {
-        unsyncedNames[place].isGivenUp = true
+      for index in unsyncedNames.indices where !isDown && unsyncedNames[index].directory == path {
+        unsyncedNames[index].isAbandoned = true
       }
       throw error
     }
-    let kept = unsyncedNames.filter { $0.directory == path && !$0.isGivenUp }
+    let kept = unsyncedNames.filter { $0.directory == path && !$0.isAbandoned }
     for change in kept { Self.apply(change, to: &durableNames) }
-    unsyncedNames.removeAll { $0.directory == path && !$0.isGivenUp }
+    unsyncedNames.removeAll { $0.directory == path && !$0.isAbandoned }
   }
 
-  /// In one step of two, so that a loss of power finds the file cut.
-  func giveBackBlocks(of path: String) throws(FileFault) {
-    guard case .file(let inode)? = names[path], inode.openings == 0 else { return }
+  /// Truncates the file to half its size, so that a crash can expose a partly truncated file.
+  func giveBackBlocks(of path: String) throws(FileSystemError) {
+    guard case .file(let inode)? = names[path], inode.openCount == 0 else { return }
     let file = try open(path)
     try file.truncate(to: inode.content.count / 2)
     try file.sync()
   }
 
-  func freeSpace() throws(FileFault) -> Int {
-    try refuseIfDown("free space")
+  func freeSpace() throws(FileSystemError) -> Int {
+    try rejectIfDown("free space")
     return max(0, capacity - used)
   }
 
@@ -145,42 +143,42 @@ final class CrashableDisk: FileSystem {
     }
   }
 
-  // MARK: Crashes and damage
+  // MARK: Crashes and corruption
 
-  /// The disk as it may be found after the power failed, in one of the ways that `dice` choose.
-  func afterCrash(_ dice: inout Dice) -> CrashableDisk { afterCrash(.drawn(0), &dice) }
+  /// Returns a randomly chosen state that the disk could be in after a power failure.
+  func afterCrash(_ random: inout SeededRandom) -> CrashableDisk { afterCrash(.seeded(0), &random) }
 
-  /// The disk as it is found when `survival` says what of the unsynced is there.
-  func afterCrash(_ survival: Survival) -> CrashableDisk {
-    var dice = Dice(seed: 0)
-    if case .drawn(let seed) = survival { dice = Dice(seed: seed) }
-    return afterCrash(survival, &dice)
+  /// Returns the disk after a power failure. `outcome` selects which unsynced changes survive.
+  func afterCrash(_ outcome: CrashOutcome) -> CrashableDisk {
+    var random = SeededRandom(seed: 0)
+    if case .seeded(let seed) = outcome { random = SeededRandom(seed: seed) }
+    return afterCrash(outcome, &random)
   }
 
-  private func afterCrash(_ survival: Survival, _ dice: inout Dice) -> CrashableDisk {
+  private func afterCrash(_ outcome: CrashOutcome, _ random: inout SeededRandom) -> CrashableDisk {
     var kept = durableNames
-    for (place, change) in unsyncedNames.enumerated()
-    where survival.keepsName(place, of: unsyncedNames.count, &dice) {
+    for (index, change) in unsyncedNames.enumerated()
+    where outcome.keepsName(index, of: unsyncedNames.count, &random) {
       Self.apply(change, to: &kept)
     }
     let missing = kept.keys.filter { !parent($0).isEmpty && kept[parent($0)] == nil }
     for path in missing { kept[path] = nil }
-    // In the order of names, so that one seed makes one disk.
+    // Sort the paths so that the result is deterministic for a seed.
     for path in kept.keys.sorted() {
       if case .file(let inode) = kept[path] {
-        kept[path] = .file(inode.afterCrash(survival, &dice))
+        kept[path] = .file(inode.afterCrash(outcome, &random))
       }
     }
     return CrashableDisk(names: kept)
   }
 
-  /// Only the process died: the next one finds everything, durable or not, and it stays what it is.
-  func revive() {
+  /// Simulates a restart without power loss: unsynced changes stay visible and stay unsynced.
+  func restartProcess() {
     isDown = false
     crashStep = nil
   }
 
-  /// The disk as it is, as another one on which all of it is durable.
+  /// Returns a copy of the disk with all current contents durable.
   func copy() -> CrashableDisk {
     CrashableDisk(
       names: names.mapValues { node in
@@ -189,7 +187,7 @@ final class CrashableDisk: FileSystem {
       })
   }
 
-  /// Of all names and contents: within one process, two disks of one print count as the same.
+  /// A hash of all paths and contents, used to deduplicate disk states within one process.
   var fingerprint: Int {
     var hasher = Hasher()
     for path in names.keys.sorted() {
@@ -216,26 +214,26 @@ final class CrashableDisk: FileSystem {
     setBytes(path, content)
   }
 
-  /// Overwrites one sector with noise.
-  func rot(_ path: String, sector: Int, seed: UInt64 = 1) {
-    var dice = Dice(seed: seed)
+  /// Overwrites one sector with random bytes.
+  func corrupt(_ path: String, sector: Int, seed: UInt64 = 1) {
+    var random = SeededRandom(seed: seed)
     var content = bytes(path)
     for i in sector * 4096..<min(content.count, (sector + 1) * 4096) {
-      content[i] = UInt8(truncatingIfNeeded: dice.next())
+      content[i] = UInt8(truncatingIfNeeded: random.next())
     }
     setBytes(path, content)
   }
 
-  private func change(_ change: NameChange) {
+  private func change(_ change: DirectoryChange) {
     Self.apply(change, to: &names)
     unsyncedNames.append(change)
   }
 
-  private static func apply(_ change: NameChange, to names: inout [String: Node]) {
+  private static func apply(_ change: DirectoryChange, to names: inout [String: DirectoryEntry]) {
     if let removed = change.removed { names[removed] = nil }
     guard let (name, node) = change.added else { return }
     names[name] = node
-    // A directory takes along what is in it.
+    // Renaming a directory moves its contents too.
     guard case .directory = node, let removed = change.removed else { return }
     for path in names.keys where path.hasPrefix(removed + "/") {
       names[name + path.dropFirst(removed.count)] = names.removeValue(forKey: path)

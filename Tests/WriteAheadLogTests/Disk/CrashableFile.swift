@@ -11,18 +11,18 @@ final class CrashableFile: StoredFile {
     self.disk = disk
     self.inode = inode
     self.path = path
-    inode.openings += 1
+    inode.openCount += 1
   }
 
-  deinit { inode.openings -= 1 }
+  deinit { inode.openCount -= 1 }
 
-  func size() throws(FileFault) -> Int {
-    try disk.refuseIfDown("size \(path)")
+  func size() throws(FileSystemError) -> Int {
+    try disk.rejectIfDown("size \(path)")
     return inode.content.count
   }
 
-  func read(_ count: Int, at offset: Int) throws(FileFault) -> [UInt8] {
-    try disk.refuseIfDown("read \(path)")
+  func read(_ count: Int, at offset: Int) throws(FileSystemError) -> [UInt8] {
+    try disk.rejectIfDown("read \(path)")
     let lost = disk.unreadable[path] ?? []
     for sector in lost where sector * 4096 < offset + count && (sector + 1) * 4096 > offset {
       throw .io(path: path, operation: "read", code: 5)
@@ -32,10 +32,11 @@ final class CrashableFile: StoredFile {
     return Array(inode.content[offset..<min(inode.content.count, offset + count)])
   }
 
-  func write(_ bytes: Bytes, at offset: Int) throws(FileFault) {
+  func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
     let crashes = try disk.step("write \(path) \(offset) \(bytes.count)")
     if disk.unwritable.contains(path) { throw .io(path: path, operation: "write", code: 5) }
-    // Of a sector that is written in part the rest has to be read; one written whole is renewed.
+    // A partial write to an unreadable sector fails because it needs a read. A full overwrite
+    // repairs the sector.
     for sector in disk.unreadable[path] ?? [] {
       let (start, end) = (sector * 4096, (sector + 1) * 4096)
       guard start < offset + bytes.count, end > offset else { continue }
@@ -46,15 +47,15 @@ final class CrashableFile: StoredFile {
     }
     let growth = offset + bytes.count - inode.content.count
     if growth > 0, disk.used + growth > disk.capacity {
-      let room = max(0, bytes.count - growth + disk.capacity - disk.used)
-      inode.apply(.write(offset: offset, bytes: Array(bytes.prefix(room))))
+      let available = max(0, bytes.count - growth + disk.capacity - disk.used)
+      inode.apply(.write(offset: offset, bytes: Array(bytes.prefix(available))))
       throw .noSpace(path: path)
     }
     inode.apply(.write(offset: offset, bytes: Array(bytes)))
     try disk.finish(crashes)
   }
 
-  func allocate(_ size: Int, rest: (Int) -> Void) throws(FileFault) {
+  func allocate(_ size: Int, rest: (Int) -> Void) throws(FileSystemError) {
     let crashes = try disk.step("allocate \(path) \(size)")
     let growth = size - inode.content.count
     if growth > 0, disk.used + growth > disk.capacity {
@@ -66,15 +67,15 @@ final class CrashableFile: StoredFile {
     try disk.finish(crashes)
   }
 
-  func truncate(to size: Int) throws(FileFault) {
+  func truncate(to size: Int) throws(FileSystemError) {
     let crashes = try disk.step("truncate \(path) \(size)")
-    // What is behind the end gets other sectors when it is written again.
+    // Truncation frees the bad sectors past the new end; later writes get fresh ones.
     disk.unreadable[path] = disk.unreadable[path]?.filter { $0 * 4096 < size }
     inode.apply(.resize(size))
     try disk.finish(crashes)
   }
 
-  func sync() throws(FileFault) {
+  func sync() throws(FileSystemError) {
     do {
       try disk.finish(try disk.step("sync \(path)"))
     } catch {

@@ -1,6 +1,6 @@
 import Determinism
 
-/// A file's bytes, and what of them a crash may take back.
+/// A file's contents, including the unsynced changes that a crash may lose.
 final class Inode {
   enum Change {
     case write(offset: Int, bytes: [UInt8])
@@ -8,8 +8,7 @@ final class Inode {
   }
 
   private(set) var content: [UInt8] = []
-  /// How often it is open.
-  var openings = 0
+  var openCount = 0
   private var durable: [UInt8] = []
   private var unsynced: [Change] = []
 
@@ -30,50 +29,51 @@ final class Inode {
     unsynced = []
   }
 
-  /// The kernel's way with a failed sync: the pages count as clean, and no later sync writes them.
+  /// Models a failed fsync on Linux: the pages are marked clean, so no later sync writes them.
   func failSync() { unsynced = [] }
 
-  /// What is found after the power failed, when `survival` says what of the unsynced is there.
-  func afterCrash(_ survival: Survival, _ dice: inout Dice) -> Inode {
-    if case .drawn = survival { return afterCrash(&dice) }
+  /// Returns the file after a power failure. `outcome` selects which unsynced changes survive.
+  func afterCrash(_ outcome: CrashOutcome, _ random: inout SeededRandom) -> Inode {
+    if case .seeded = outcome { return afterCrash(&random) }
     var kept = durable
-    for (place, change) in unsynced.enumerated() {
-      let isKept = survival.keepsContent(place, of: unsynced.count)
+    for (index, change) in unsynced.enumerated() {
+      let isKept = outcome.keepsContent(index, of: unsynced.count)
       switch change {
       case .resize: if isKept { Self.apply(change, to: &kept) }
       case .write(let offset, let bytes):
-        if isKept { Self.write(bytes, at: offset, as: survival, to: &kept) }
+        if isKept { Self.write(bytes, at: offset, as: outcome, to: &kept) }
       }
     }
     return Inode(kept)
   }
 
   private static func write(
-    _ bytes: [UInt8], at offset: Int, as survival: Survival, to kept: inout [UInt8]
+    _ bytes: [UInt8], at offset: Int, as outcome: CrashOutcome, to kept: inout [UInt8]
   ) {
     var start = 0
     while start < bytes.count {
       let sector = (offset + start) / 4096
       let end = min(bytes.count, sector * 4096 + 4096 - offset)
-      let there = survival.bytes(of: end - start, inSector: sector - offset / 4096)
+      let survivingBytes = outcome.bytes(of: end - start, inSector: sector - offset / 4096)
       apply(
-        .write(offset: offset + start, bytes: Array(bytes[start..<start + there])), to: &kept)
+        .write(offset: offset + start, bytes: Array(bytes[start..<start + survivingBytes])),
+        to: &kept)
       start = end
     }
   }
 
-  func afterCrash(_ dice: inout Dice) -> Inode {
+  func afterCrash(_ random: inout SeededRandom) -> Inode {
     var kept = durable
-    // Whole runs survive or vanish often; the single sectors of the rest go their own ways.
+    // Half of the writes are kept or lost whole. The rest are decided sector by sector.
     for change in unsynced {
       switch change {
       case .resize:
-        if dice.chance(1, in: 2) { Self.apply(change, to: &kept) }
+        if random.chance(1, in: 2) { Self.apply(change, to: &kept) }
       case .write(let offset, let bytes):
-        switch dice.below(4) {
+        switch random.below(4) {
         case 0: Self.apply(change, to: &kept)
         case 1: break
-        default: Self.tear(offset, bytes, &kept, &dice)
+        default: Self.tear(offset, bytes, &kept, &random)
         }
       }
     }
@@ -81,15 +81,15 @@ final class Inode {
   }
 
   private static func tear(
-    _ offset: Int, _ bytes: [UInt8], _ kept: inout [UInt8], _ dice: inout Dice
+    _ offset: Int, _ bytes: [UInt8], _ kept: inout [UInt8], _ random: inout SeededRandom
   ) {
     var start = 0
     while start < bytes.count {
       let end = min(bytes.count, (offset + start) / 4096 * 4096 + 4096 - offset)
-      switch dice.below(5) {
+      switch random.below(5) {
       case 0, 1: apply(.write(offset: offset + start, bytes: Array(bytes[start..<end])), to: &kept)
       case 2:
-        let torn = start + Int(dice.below(UInt64(end - start)))
+        let torn = start + Int(random.below(UInt64(end - start)))
         apply(.write(offset: offset + start, bytes: Array(bytes[start..<torn])), to: &kept)
       default: break
       }

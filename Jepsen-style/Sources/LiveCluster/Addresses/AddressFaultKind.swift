@@ -1,15 +1,15 @@
-/// What `AddressFaultTrial` does in one round.
+/// The fault that `AddressFaultScenario` injects in a round.
 package enum AddressFaultKind: String, CaseIterable, Sendable {
   /// An operator moves one address.
   case move
   case sick, kill, link, freeze
   case oneWay = "one-way"
-  /// The leader hands over, is killed or freezes, in turn.
+  /// The leader transfers leadership, is killed or is frozen, alternating by round.
   case leader
-  /// Two nodes fail, which is all that five tolerate, and the service of a third.
+  /// Two nodes fail (the most that five tolerate), and a third fails its health check.
   case several
 
-  /// The promised median and 99th percentile of the gaps, in milliseconds.
+  /// The limits for the median and 99th percentile of the downtime, in milliseconds.
   func bounds(sublease: UInt64, checkInterval: UInt64) -> (median: UInt64, high: UInt64) {
     switch self {
     case .move: (20, 100)

@@ -4,103 +4,114 @@ internal import KeyValueClient
 internal import NIOCore
 internal import RaftTypes
 
-/// A promise about service addresses that the product did not keep.
-package struct BrokenPromise: Error, CustomStringConvertible {
+/// The cluster violated a guarantee about service addresses.
+package struct AddressGuaranteeError: Error, CustomStringConvertible {
   package let description: String
 }
 
 /// A lab with a service on each host, and an independent observer of its service addresses.
 package final class AddressLab {
-  let lab: Lab
-  let observer: SegmentObserver
+  let lab: NetworkLab
+  let observer: AddressHolderObserver
   let client: KeyValueClient
-  let janitor: Janitor
-  let tell: (String) -> Void
+  let reaper: ProcessGroupReaper
+  let emit: (String) -> Void
   private var services: [ChildProcess] = []
 
-  /// The lab serves, and this process is in its client's network.
-  /// - Parameter watched: how many addresses the observer asks for.
-  package init(_ lab: Lab, watched: Int, tell: @escaping (String) -> Void) async throws {
-    (self.lab, self.tell) = (lab, tell)
-    janitor = try Janitor(log: lab.home(1) + "/janitor.log")
+  /// Starts the services and the observer. The lab must be ready, and this process must be in the
+  /// client's network namespace.
+  /// - Parameter watched: The number of addresses that the observer pings.
+  package init(_ lab: NetworkLab, watched: Int, emit: @escaping (String) -> Void) async throws {
+    (self.lab, self.emit) = (lab, emit)
+    reaper = try ProcessGroupReaper(log: lab.hostDirectory(1) + "/janitor.log")
     client = KeyValueClient(
       ClientConfiguration(
-        endpoints: lab.plan.hosts.map(LabPlan.node), deadline: .seconds(10),
+        endpoints: lab.plan.hosts.map(LabTopology.node), deadline: .seconds(10),
         connectTimeout: .milliseconds(100), replyTimeout: .milliseconds(500)))
-    observer = try SegmentObserver(period: .milliseconds(watched > 10 ? 50 : 5))
-    guard let program = Programs.ownPath else { throw LiveFailure("/proc is not mounted") }
+    observer = try AddressHolderObserver(period: .milliseconds(watched > 10 ? 50 : 5))
+    guard let program = ExecutablePaths.ownPath else { throw HarnessError("/proc is not mounted") }
     for host in lab.plan.hosts {
-      let words = [program, "addresses", "service", "\(host)", lab.home(host)]
+      let arguments = [program, "addresses", "service", "\(host)", lab.hostDirectory(host)]
       services.append(
         try ChildProcess(
-          LabSegment.enter(LabPlan.host(host)) + words, log: lab.home(host) + "/service.log",
-          group: janitor.group))
+          LabNamespaces.enter(LabTopology.host(host)) + arguments,
+          log: lab.hostDirectory(host) + "/service.log",
+          group: reaper.group))
     }
     for host in lab.plan.hosts {
-      try await wait("host \(host) serves") { await server(LabPlan.publicAddress(host)) == host }
+      try await wait("host \(host) serves") {
+        await server(LabTopology.publicAddress(host)) == host
+      }
     }
-    try await proveObserver()
+    try await verifyObserver()
     observer.watch(Self.addresses(watched))
   }
 
   /// Stops the observer and the services.
-  /// - Throws: `BrokenPromise` if any address ever had two holders.
-  package func end() async throws {
+  /// - Throws: `AddressGuaranteeError` if any address ever had two holders.
+  package func stop() async throws {
     await observer.stop()
     client.close()
     services = []
     try requireSingleHolders()
-    tell("the observer received \(observer.answers) replies, never two to one ping")
+    emit("the observer received \(observer.responses) replies, never two to one ping")
   }
 
-  /// So many addresses that are free on the segment.
+  /// Returns `count` IP addresses that are unused on the lab network.
   static func addresses(_ count: Int) -> [String] {
-    Array((101..<250).map { "10.77.0.\($0)" }.filter { $0 != LabPlan.clientAddress }.prefix(count))
+    Array(
+      (101..<250).map { "10.77.0.\($0)" }.filter { $0 != LabTopology.clientAddress }.prefix(count))
   }
 
-  /// Puts an address on two hosts: an observer that misses this proves nothing.
-  private func proveObserver() async throws {
+  /// Negative control: assigns one address to two hosts and checks that the observer detects both.
+  private func verifyObserver() async throws {
     let address = "10.77.0.99"
     observer.watch([address])
-    for host in [1, 2] { try setAddress("add", address, in: LabPlan.host(host)) }
+    for host in [1, 2] { try setAddress("add", address, in: LabTopology.host(host)) }
     try await wait("the observer notices two holders") { !observer.overlaps.isEmpty }
-    for host in [1, 2] { try setAddress("delete", address, in: LabPlan.host(host)) }
+    for host in [1, 2] { try setAddress("delete", address, in: LabTopology.host(host)) }
     try await wait("the address is gone") { observer.holder(of: address) == nil }
     observer.forget(address)
   }
 
-  // MARK: Acting
+  // MARK: Actions
 
-  func setAddress(_ verb: String, _ address: String, in namespace: String) throws(LiveFailure) {
-    _ = try Command.run(["ip", "-n", namespace, "address", verb, address + "/32", "dev", "eth0"])
+  func setAddress(_ verb: String, _ address: String, in namespace: String) throws(HarnessError) {
+    _ = try ExternalCommand.run([
+      "ip", "-n", namespace, "address", verb, address + "/32", "dev", "eth0",
+    ])
   }
 
-  func kvctlCommand(_ words: String) -> [String] {
-    let endpoints = lab.plan.hosts.filter { lab.node($0).isRunning }.map { "\(LabPlan.node($0))" }
-    return [lab.kvctl] + words.split(separator: " ").map(String.init)
+  func kvctlCommand(_ arguments: String) -> [String] {
+    let endpoints = lab.plan.hosts.filter { lab.node($0).isRunning }.map {
+      "\(LabTopology.node($0))"
+    }
+    return [lab.kvctl] + arguments.split(separator: " ").map(String.init)
       + ["--endpoints", endpoints.joined(separator: ",")]
   }
 
   /// Runs kvctl, and shows the command and its output.
-  func kvctl(_ words: String) throws(LiveFailure) {
-    tell("  $ kvctl \(words)")
-    for line in try Command.run(kvctlCommand(words)).split(separator: "\n") { tell("    \(line)") }
+  func kvctl(_ arguments: String) throws(HarnessError) {
+    emit("  $ kvctl \(arguments)")
+    for line in try ExternalCommand.run(kvctlCommand(arguments)).split(separator: "\n") {
+      emit("    \(line)")
+    }
   }
 
-  /// Keeps these faults in force while `body` runs, which gets the time at which each began.
-  func with(
+  /// Keeps the faults active while `body` runs. `body` receives each fault's start time by host.
+  func withFaults(
     _ faults: [(host: Int, fault: HostFault)], _ body: ([Int: UInt64]) async throws -> Void
   ) async throws {
-    var began: [Int: UInt64] = [:]
+    var startTime: [Int: UInt64] = [:]
     for (host, fault) in faults {
-      began[host] = BootClock.now
+      startTime[host] = BootClock.now
       try fault.inject(at: host, in: lab)
     }
-    try await body(began)
+    try await body(startTime)
     for (host, fault) in faults { try fault.heal(at: host, in: lab) }
   }
 
-  /// Deals the addresses out to the hosts in turn.
+  /// Distributes the addresses over the hosts round-robin.
   func spread(_ addresses: [String]) async throws {
     for (index, address) in addresses.enumerated() {
       let host = lab.plan.hosts[index % lab.plan.hosts.count]
@@ -115,26 +126,27 @@ package final class AddressLab {
 
   // MARK: Observing
 
-  func require(_ what: String, _ isSo: Bool) throws(BrokenPromise) {
-    guard isSo else { throw BrokenPromise(description: "expected: \(what)") }
+  func require(_ expectation: String, _ condition: Bool) throws(AddressGuaranteeError) {
+    guard condition else { throw AddressGuaranteeError(description: "expected: \(expectation)") }
   }
 
   func wait(
-    _ what: String, within limit: Duration = .seconds(30), until isSo: () async throws -> Bool
+    _ expectation: String, within limit: Duration = .seconds(30),
+    until condition: () async throws -> Bool
   ) async throws {
     let deadline = ContinuousClock.now + limit
-    while try await !isSo() {
-      try require("\(what), within \(limit)", ContinuousClock.now < deadline)
+    while try await !condition() {
+      try require("\(expectation), within \(limit)", ContinuousClock.now < deadline)
       try await Task.sleep(for: .milliseconds(20))
     }
   }
 
-  /// The host that a client reaches at that address.
+  /// Returns the host that serves a client request to `address`, or nil if the request fails.
   func server(_ address: String) async -> Int? {
-    await ServiceConnection(to: address).get().flatMap { Int($0) }
+    await LabHTTPConnection(to: address).get().flatMap { Int($0) }
   }
 
-  /// Waits until every address has a holder, and none of those hosts is one.
+  /// Waits until every address has a holder that is not in `hosts`.
   @discardableResult
   func holders(of addresses: [String], except hosts: [Int] = []) async throws -> [String: Int] {
     var found: [String: Int] = [:]
@@ -157,7 +169,8 @@ package final class AddressLab {
     return found
   }
 
-  /// Waits until every node could hold every address, and each is where the table says.
+  /// Waits until every node is healthy for every address and the observed holders match the address
+  /// table.
   func settle() async throws {
     try await wait("all nodes are healthy and no address is moving") {
       guard let table = try? await client.serviceAddresses() else { return false }
@@ -172,10 +185,10 @@ package final class AddressLab {
     try requireSingleHolders()
   }
 
-  func requireSingleHolders() throws(BrokenPromise) {
+  func requireSingleHolders() throws(AddressGuaranteeError) {
     let overlaps = observer.overlaps
     guard overlaps.isEmpty else {
-      throw BrokenPromise(description: overlaps.joined(separator: "; "))
+      throw AddressGuaranteeError(description: overlaps.joined(separator: "; "))
     }
   }
 }

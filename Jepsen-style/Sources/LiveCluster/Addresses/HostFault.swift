@@ -1,28 +1,28 @@
 internal import Glibc
 
-/// What an address trial does to one host.
+/// A fault that a service address scenario injects on one host.
 enum HostFault: String, CaseIterable, Sendable {
   case killed, frozen, unplugged
-  /// The other nodes do not hear it.
+  /// Packets from the host to the other nodes are dropped.
   case mute
-  /// It does not hear the other nodes.
+  /// Packets from the other nodes to the host are dropped.
   case deaf
-  /// Its service fails the health check.
+  /// The host's service fails its health check.
   case sick
 
-  func inject(at host: Int, in lab: Lab) throws(LiveFailure) {
+  func inject(at host: Int, in lab: NetworkLab) throws(HarnessError) {
     guard let fault = labFault(host, lab) else {
-      return try TextFile.write("", to: lab.home(host) + "/sick")
+      return try TextFile.write("", to: lab.hostDirectory(host) + "/sick")
     }
     try fault.inject()
   }
 
-  func heal(at host: Int, in lab: Lab) throws(LiveFailure) {
-    unlink(lab.home(host) + "/sick")
+  func heal(at host: Int, in lab: NetworkLab) throws(HarnessError) {
+    unlink(lab.hostDirectory(host) + "/sick")
     try labFault(host, lab)?.heal()
   }
 
-  private func labFault(_ host: Int, _ lab: Lab) -> LabFault? {
+  private func labFault(_ host: Int, _ lab: NetworkLab) -> LabFault? {
     switch self {
     case .killed: LabFault(.kill, at: host, round: 0, in: lab)
     case .frozen: LabFault(.freeze, at: host, round: 0, in: lab)

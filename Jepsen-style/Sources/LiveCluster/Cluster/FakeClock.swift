@@ -1,7 +1,7 @@
 internal import Glibc
 
-/// The wall clock of single nodes, bent by libfaketime. Monotonic clocks stay true: that is how
-/// real clocks are wrong.
+/// Skews the wall clock of individual nodes with libfaketime. Monotonic clocks are unaffected, as
+/// with real clock errors.
 package enum FakeClock {
   private static let libraries = ["x86_64-linux-gnu", "aarch64-linux-gnu"].map {
     "/usr/lib/\($0)/faketime/libfaketimeMT.so.1"
@@ -9,25 +9,24 @@ package enum FakeClock {
 
   private static var library: String? { libraries.first { access($0, R_OK) == 0 } }
 
-  /// Why this machine cannot do it; nil when it can.
-  package static var obstacle: String? {
+  /// The reason why libfaketime cannot be used, or nil if it is available.
+  package static var unavailableReason: String? {
     library == nil ? "libfaketime is not installed (Debian: libfaketime)" : nil
   }
 
-  /// For the environment of a node whose offset stands in `file`.
+  /// Returns the environment variables for a node that reads its clock offset from `file`.
   static func variables(_ file: String) -> [String] {
     guard let library else { return [] }
-    // kvnode's jemalloc asks for the time when it begins, and libfaketime for memory when it is
-    // first asked: each would wait for the other for ever. So such a node has libc's malloc, and
-    // the operator new that belongs to it.
+    // jemalloc reads the clock during initialization and libfaketime allocates on first use, which
+    // deadlocks. Preload libc's malloc and the matching operator new instead.
     return [
       "LD_PRELOAD=\(library):libc.so.6:libstdc++.so.6", "FAKETIME_TIMESTAMP_FILE=\(file)",
       "FAKETIME_CACHE_DURATION=1", "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_DONT_RESET=1",
     ]
   }
 
-  /// Sets the offset in seconds from now on.
-  static func set(_ seconds: Int, _ file: String) throws(LiveFailure) {
+  /// Sets the clock offset, in seconds.
+  static func set(_ seconds: Int, _ file: String) throws(HarnessError) {
     try TextFile.write("\(seconds < 0 ? "" : "+")\(seconds)\n", to: file)
   }
 }

@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// One clock for all processes of a measurement on this machine.
+/// A monotonic clock whose readings are comparable across all processes on this machine.
 package enum BootClock {
   /// Nanoseconds of CLOCK_BOOTTIME, which all network namespaces share.
   package static var now: UInt64 {

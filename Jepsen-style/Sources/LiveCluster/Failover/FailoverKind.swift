@@ -1,21 +1,21 @@
-/// What is done to the host that holds the address.
+/// The fault that is injected on the VIP holder.
 package enum FailoverKind: String, CaseIterable, Sendable {
   /// kill -9 of kvnode.
   case kill
   /// SIGSTOP of all processes of the host.
   case freeze
-  /// The public cable is pulled; the private one stays.
+  /// The public link goes down while the private link stays up.
   case linkDown = "link-down"
   /// kill -9 of kvnode and guard.
   case killBoth = "kill-both"
-  /// Nothing passes between the host and the other nodes; clients still reach it.
+  /// The host is partitioned from the other nodes, but clients can still reach it.
   case partition
-  /// Nothing passes from the host to the other nodes, or nothing to it, in turn.
+  /// Peer traffic is dropped in one direction, alternating by round.
   case oneWay = "one-way"
-  /// The leader is asked to hand over.
+  /// A leadership transfer.
   case transfer
 
-  /// Rounds of a whole soak.
+  /// The number of rounds in a full soak test.
   package var soakRounds: Int {
     switch self {
     case .kill, .freeze, .linkDown: 200
@@ -23,8 +23,8 @@ package enum FailoverKind: String, CaseIterable, Sendable {
     }
   }
 
-  /// What a client may miss at most, in milliseconds; nil where nothing is promised: a leader that
-  /// still speaks, but hears nobody, is noticed by itself alone.
+  /// Returns the median and p99 downtime limits in milliseconds. A one-way partition has none,
+  /// because only the leader itself can detect that it sends but receives nothing.
   package func bound(_ profile: String) -> (median: UInt64, high: UInt64)? {
     switch self {
     case .transfer: (20, 100)

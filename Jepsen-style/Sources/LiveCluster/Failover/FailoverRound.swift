@@ -1,28 +1,29 @@
-/// One round: a fault at the holder, and what a client and an observer saw of it.
+/// The measurements for one fault on the VIP holder.
 package struct FailoverRound: Equatable, Sendable {
   package var kind: FailoverKind
   package var number: Int
   package var from: Int
   package var to: Int
-  /// Nanoseconds of CLOCK_BOOTTIME: when the fault began, and when all nodes were equal again.
+  /// When the fault started (`begin`) and the nodes converged (`end`), in nanoseconds of
+  /// CLOCK_BOOTTIME.
   package var begin: UInt64
   package var end: UInt64
-  /// The longest time between two answered writes.
+  /// The longest time between two successful writes, in nanoseconds.
   package var gap: UInt64
-  /// What showed that the fault was in force; nil: it counts for nothing.
+  /// Evidence that the fault took effect. If nil, the round is invalid.
   package var evidence: String?
-  /// When clients with open connections learned of it; nil: there were none, or nothing moved.
-  package var news: ClientNews?
+  /// Nil if there were no long-lived clients or the VIP did not move.
+  package var disconnects: ClientDisconnectDelays?
 
-  /// As a line for people.
+  /// A human-readable summary.
   package var line: String {
     let length = Double((end - begin) / 1_000_000) / 1000
     return "\(kind.rawValue) \(number): h\(from) -> h\(to), gap \(Self.milliseconds(gap)) ms, "
       + "\(evidence ?? "NOT INJECTED"), \(length) s"
-      + (news.map { ", " + $0.line } ?? "")
+      + (disconnects.map { ", " + $0.line } ?? "")
   }
 
-  /// With one digit behind the point.
+  /// Formats the duration as milliseconds with one decimal place.
   static func milliseconds(_ nanoseconds: UInt64) -> String {
     let tenths = (nanoseconds + 50_000) / 100_000
     return "\(tenths / 10).\(tenths % 10)"

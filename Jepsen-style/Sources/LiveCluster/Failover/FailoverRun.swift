@@ -1,126 +1,129 @@
 internal import Determinism
 internal import Glibc
 
-/// Rounds of faults at the holder of the address, under a client's writes and an observer's eyes.
+/// Repeatedly injects faults on the VIP holder while a client writes and an observer monitors the
+/// VIP.
 package final class FailoverRun {
-  private let lab: Lab
-  private let view: LabView
-  private let folder: String
-  private let janitor: Janitor
+  private let lab: NetworkLab
+  private let view: LabStatusClient
+  private let directory: String
+  private let reaper: ProcessGroupReaper
   private let prober: ChildProcess
   private let log: ProbeLog
-  private let watch: SegmentWatch?
+  private let observer: VIPObserverProcess?
   private let clients: Int
-  private var dice: Dice
-  private var verdict = FailoverVerdict()
-  private let tell: @Sendable (String) -> Void
+  private var random: SeededRandom
+  private var verdict = FailoverReport()
+  private let emit: @Sendable (String) -> Void
 
-  /// Begins to probe and to observe. The lab serves, and this process is in its client's network.
+  /// Starts the prober and the observer. The lab must be ready, and this process must be in the
+  /// client's network namespace.
   ///
   /// - Parameters:
-  ///   - folder: of the report.
-  ///   - clients: idle ones that are connected through the address in every round.
+  ///   - directory: The directory for the report.
+  ///   - clients: The number of idle clients connected through the VIP in every round.
   package init(
-    _ lab: Lab, report folder: String, seed: UInt64, clients: Int = 0,
-    tell: @escaping @Sendable (String) -> Void
-  ) throws(LiveFailure) {
+    _ lab: NetworkLab, report directory: String, seed: UInt64, clients: Int = 0,
+    emit: @escaping @Sendable (String) -> Void
+  ) throws(HarnessError) {
     self.lab = lab
-    self.folder = folder
+    self.directory = directory
     self.clients = clients
-    self.tell = tell
-    dice = Dice(seed: seed)
-    view = LabView(lab)
-    try Folder.make(folder)
-    janitor = try Janitor(log: folder + "/janitor.log")
-    guard let program = Programs.ownPath else { throw LiveFailure("/proc is not mounted") }
-    let output = folder + "/probes.txt"
+    self.emit = emit
+    random = SeededRandom(seed: seed)
+    view = LabStatusClient(lab)
+    try Directory.make(directory)
+    reaper = try ProcessGroupReaper(log: directory + "/janitor.log")
+    guard let program = ExecutablePaths.ownPath else { throw HarnessError("/proc is not mounted") }
+    let output = directory + "/probes.txt"
     try TextFile.write("", to: output)
     prober = try ChildProcess(
-      [program, "probe", "\(lab.plan.door)"], log: output, group: janitor.group)
+      [program, "probe", "\(lab.plan.endpoint)"], log: output, group: reaper.group)
     log = try ProbeLog(output)
-    let segment = folder + "/segment.ndjson"
+    let segment = directory + "/segment.ndjson"
     try TextFile.write("", to: segment)
-    watch =
-      lab.plan.hasAddress
-      ? try SegmentWatch(lab, log: segment, group: janitor.group) : nil
+    observer =
+      lab.plan.hasVIP
+      ? try VIPObserverProcess(lab, log: segment, group: reaper.group) : nil
   }
 
-  /// So many rounds of one kind; fewer when the cluster does not come back.
+  /// Runs the rounds of one fault kind. Stops early if the cluster does not recover.
   package func run(_ kind: FailoverKind, rounds: Int) async throws {
     for number in 1...max(1, rounds) {
-      guard let round = try await play(kind, number) else { return }
-      tell(round.line)
+      guard let round = try await runRound(kind, number) else { return }
+      emit(round.line)
     }
   }
 
-  /// One round; nil when the nodes are not equal before it.
-  package func play(_ kind: FailoverKind, _ number: Int) async throws -> FailoverRound? {
-    if let complaint = watch?.complaint {
-      throw LiveFailure("the observer ended: \(complaint)")
+  /// Runs one round. Returns nil if the nodes do not converge beforehand.
+  package func runRound(_ kind: FailoverKind, _ number: Int) async throws -> FailoverRound? {
+    if let problem = observer?.problem {
+      throw HarnessError("the observer ended: \(problem)")
     }
-    guard let holder = await view.settled() else {
-      verdict.complaints.append("\(kind.rawValue) \(number): the nodes did not become equal")
+    guard let holder = await view.waitForConvergence() else {
+      verdict.problems.append("\(kind.rawValue) \(number): the nodes did not become equal")
       return nil
     }
     let open = try await openClients()
-    // Not in step with heartbeats, renewals or announcements.
-    try await Task.sleep(for: .milliseconds(100 + dice.below(200)))
+    // A random delay avoids synchronizing with heartbeats, renewals or announcements.
+    try await Task.sleep(for: .milliseconds(100 + random.below(200)))
     let fault = LabFault(kind, at: holder.leader, round: number, in: lab)
     let begin = BootClock.now
     try fault.inject()
     if kind == .transfer { try? await view.transfer(from: holder.leader) }
     let successor = await successor(of: holder, under: fault)
-    // Some beats more: the first answered write ends the gap.
+    // Allow a few more probes, because the downtime ends with the first successful write.
     try await Task.sleep(for: .milliseconds(100))
     let evidence = try fault.evidence()
     try fault.heal()
-    let settled = await view.settled()
+    let settled = await view.waitForConvergence()
     let end = BootClock.now
     log.refresh()
-    let news = await news(of: open, since: begin)
+    let disconnects = await disconnects(of: open, since: begin)
     var round = FailoverRound(
       kind: kind, number: number, from: holder.leader, to: successor?.leader ?? 0, begin: begin,
-      end: end, gap: GapMeasure.longest(log.probes, in: begin...end), evidence: evidence)
+      end: end, gap: WriteDowntime.longest(log.probes, in: begin...end), evidence: evidence)
     if kind == .transfer, successor == nil { round.evidence = nil }
-    log.forget(before: end)
-    round.news = news
+    log.discard(before: end)
+    round.disconnects = disconnects
     verdict.rounds.append(round)
     if successor == nil, kind != .transfer {
-      verdict.complaints.append("\(kind.rawValue) \(number): nobody took over")
+      verdict.problems.append("\(kind.rawValue) \(number): nobody took over")
     }
     if settled == nil {
-      verdict.complaints.append("\(kind.rawValue) \(number): not equal 20 s after the fault")
+      verdict.problems.append("\(kind.rawValue) \(number): not equal 20 s after the fault")
     }
-    for host in lab.plan.hosts where try !HostRemains.hasOwnAddress(host) {
-      verdict.complaints.append("\(kind.rawValue) \(number): h\(host) lost its own address")
+    for host in lab.plan.hosts where try !HostCleanupCheck.hasOwnAddress(host) {
+      verdict.problems.append("\(kind.rawValue) \(number): h\(host) lost its own address")
     }
     return round
   }
 
-  private func openClients() async throws(LiveFailure) -> OpenClientsProcess? {
+  private func openClients() async throws(HarnessError) -> LongLivedClientsProcess? {
     guard clients > 0 else { return nil }
-    return try await OpenClientsProcess(
-      idle: clients, to: "\(lab.plan.door)", output: folder + "/clients.txt", janitor: janitor)
+    return try await LongLivedClientsProcess(
+      idle: clients, to: "\(lab.plan.endpoint)", output: directory + "/clients.txt", reaper: reaper)
   }
 
-  /// Since the move that began then, if there was one.
-  private func news(of open: OpenClientsProcess?, since begin: UInt64) async -> ClientNews? {
-    let moves = watch?.findings.filter { $0.name == "moved" && $0.at > begin } ?? []
+  /// Returns the disconnect delays for the first VIP move after `begin`, if there was one.
+  private func disconnects(of open: LongLivedClientsProcess?, since begin: UInt64) async
+    -> ClientDisconnectDelays?
+  {
+    let moves = observer?.events.filter { $0.name == "moved" && $0.at > begin } ?? []
     guard let open, let moved = moves.first else { return nil }
-    return await open.news(moved: moved.at)
+    return await open.disconnects(moved: moved.at)
   }
 
-  /// Where the prober's lines are.
-  package var probes: String { folder + "/probes.txt" }
+  package var probeLogPath: String { directory + "/probes.txt" }
 
-  /// Who holds the address instead, as those say whom the fault leaves alone.
+  /// Waits up to 10 s for the unaffected nodes to report a new VIP holder.
   private func successor(
-    of holder: LabView.Agreement, under fault: LabFault
-  ) async -> LabView.Agreement? {
+    of holder: LabStatusClient.LeaderAndTerm, under fault: LabFault
+  ) async -> LabStatusClient.LeaderAndTerm? {
     let others = lab.plan.hosts.filter { $0 != fault.host }
     let deadline = ContinuousClock.now + .seconds(10)
     while ContinuousClock.now < deadline {
-      if let found = await view.holder(asking: others), found.term > holder.term,
+      if let found = await view.holder(querying: others), found.term > holder.term,
         found.leader != holder.leader
       {
         return found
@@ -130,20 +133,20 @@ package final class FailoverRun {
     return nil
   }
 
-  /// Stops everything and judges. The segment stays.
-  package func end() async throws -> FailoverVerdict {
-    prober.end()
-    if let watch {
-      if await watch.end() == nil { verdict.complaints.append("the observer saw nothing") }
-      verdict.overlaps = watch.findings.filter { $0.name == "two_holders" }.map(\.at)
+  /// Stops all processes and writes the report. The lab network is left in place.
+  package func finish() async throws -> FailoverReport {
+    prober.terminate()
+    if let observer {
+      if await observer.stop() == nil { verdict.problems.append("the observer saw nothing") }
+      verdict.overlaps = observer.events.filter { $0.name == "two_holders" }.map(\.at)
     }
     view.close()
     for host in lab.plan.hosts { lab.stop(host) }
-    verdict.complaints += try HostRemains.find(lab)
+    verdict.problems += try HostCleanupCheck.find(lab)
     try TextFile.write(
-      verdict.table(lab.plan.profile).joined(separator: "\n") + "\n", to: folder + "/table.txt")
+      verdict.table(lab.plan.profile).joined(separator: "\n") + "\n", to: directory + "/table.txt")
     try TextFile.write(
-      verdict.rounds.map { $0.line + "\n" }.joined(), to: folder + "/rounds.txt")
+      verdict.rounds.map { $0.line + "\n" }.joined(), to: directory + "/rounds.txt")
     return verdict
   }
 }

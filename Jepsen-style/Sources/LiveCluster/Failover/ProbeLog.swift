@@ -1,30 +1,30 @@
 internal import Glibc
 
-/// What the prober has written so far, read as it grows.
+/// Incrementally reads the prober's output file.
 final class ProbeLog {
   private let descriptor: Int32
-  private var rest: [UInt8] = []
-  private(set) var probes: [Probe] = []
+  private var partialLine: [UInt8] = []
+  private(set) var probes: [WriteProbe] = []
 
-  init(_ path: String) throws(LiveFailure) {
+  init(_ path: String) throws(HarnessError) {
     descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { throw TextFile.failure("open", path) }
   }
 
   deinit { close(descriptor) }
 
-  /// Reads what is new.
+  /// Reads the lines appended since the last call.
   func refresh() {
     var buffer = [UInt8](repeating: 0, count: 1 << 16)
     while case let count = read(descriptor, &buffer, buffer.count), count > 0 {
-      rest += buffer[..<count]
+      partialLine += buffer[..<count]
     }
-    guard let end = rest.lastIndex(of: UInt8(ascii: "\n")) else { return }
-    let text = String(decoding: rest[...end], as: UTF8.self)
-    rest.removeFirst(end + 1)
-    probes += text.split(separator: "\n").compactMap { Probe(line: $0) }
+    guard let end = partialLine.lastIndex(of: UInt8(ascii: "\n")) else { return }
+    let text = String(decoding: partialLine[...end], as: UTF8.self)
+    partialLine.removeFirst(end + 1)
+    probes += text.split(separator: "\n").compactMap { WriteProbe(line: $0) }
   }
 
-  /// Forgets what was over before that time.
-  func forget(before time: UInt64) { probes.removeAll { $0.end < time } }
+  /// Discards the probes that completed before `time`.
+  func discard(before time: UInt64) { probes.removeAll { $0.end < time } }
 }

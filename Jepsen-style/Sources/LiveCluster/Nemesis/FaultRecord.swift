@@ -1,39 +1,41 @@
 internal import JSONText
 
-/// What became of a fault.
-package enum Injection: Equatable, Sendable {
-  /// It took effect; the evidence.
+/// Whether an attempted fault took effect.
+package enum FaultInjectionResult: Equatable, Sendable {
+  /// The fault took effect, with the given evidence.
   case injected(String)
-  /// It did not, and why: it does not count.
+  /// The fault had no effect for the given reason and does not count as coverage.
   case notInjected(String)
 }
 
 /// One line of the fault log.
 package struct FaultRecord: Equatable, Sendable {
   package let kind: NemesisKind
-  /// In words, for the log and the timeline.
-  package let what: String
+  /// A description of the fault for the log and the timeline.
+  package let summary: String
   /// Nanoseconds since the beginning of the run.
   package let from: UInt64
   package let to: UInt64
-  package let injection: Injection
+  package let injection: FaultInjectionResult
 
   package var isInjected: Bool { if case .injected = injection { true } else { false } }
 
-  package init(kind: NemesisKind, what: String, from: UInt64, to: UInt64, injection: Injection) {
+  package init(
+    kind: NemesisKind, summary: String, from: UInt64, to: UInt64, injection: FaultInjectionResult
+  ) {
     self.kind = kind
-    self.what = what
+    self.summary = summary
     self.from = from
     self.to = to
     self.injection = injection
   }
 
-  /// One JSON object, without the line's end.
+  /// The record as a JSON object, without a trailing newline.
   var json: [UInt8] {
     var writer = JSONWriter()
     writer.beginObject()
     writer.member("nemesis", kind.rawValue)
-    writer.member("what", what)
+    writer.member("what", summary)
     writer.member("from", from)
     writer.member("to", to)
     switch injection {

@@ -4,96 +4,102 @@ internal import Faults
 internal import RaftTypes
 
 extension Nemesis {
-  /// No space on the disk of one node.
-  func fillDisk(_ dice: inout Dice) throws(LiveFailure) -> RunningFault? {
-    let node = nodes.ids.pick(&dice)
+  /// Leaves no free space on one node's disk.
+  func fillDisk(_ random: inout SeededRandom) throws(HarnessError) -> ActiveFault? {
+    let node = nodes.ids.pick(&random)
     guard claims.claim([node]) else { return nil }
     let data = nodes.data(node)
-    let free = try SmallDisk.fill(data)
-    let hold = Duration.milliseconds(1000 + dice.below(4000))
-    return RunningFault(what: "full disk of \(node)", hold: hold) { () async throws(LiveFailure) in
+    let free = try TmpfsDisk.fill(data)
+    let duration = Duration.milliseconds(1000 + random.below(4000))
+    return ActiveFault(summary: "full disk of \(node)", duration: duration) {
+      () async throws(HarnessError) in
       defer { self.claims.release([node]) }
-      try SmallDisk.relieve(data)
+      try TmpfsDisk.restoreCapacity(data)
       return free == 0 ? .injected("0 bytes were free") : .notInjected("\(free) bytes were free")
     }
   }
 
-  /// Bits of the log or of a snapshot of one node turn over, while it runs or is down; it starts
-  /// on what is left, and must get the rest from its peers.
-  func flip(_ dice: inout Dice) async throws(LiveFailure) -> RunningFault? {
-    guard let node = victimOfDamage(&dice) else { return nil }
-    let isRunning = dice.chance(1, in: 2)
+  /// Flips bits in a log segment or snapshot of a running or stopped node. After a restart, the
+  /// node must repair the data from its peers.
+  func flipBits(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
+    guard let node = claimDamageVictim(&random) else { return nil }
+    let isRunning = random.chance(1, in: 2)
     if !isRunning { _ = nodes.kill(node) }
-    let files = DiskDamage.files(nodes.data(node))
-    let file = files.isEmpty ? nil : files.pick(&dice)
-    let places = try file.map { file throws(LiveFailure) in
-      try DiskDamage.flip(file, bits: 1 + Int(dice.below(4)), &dice)
+    let files = FileCorruptor.files(nodes.data(node))
+    let file = files.isEmpty ? nil : files.pick(&random)
+    let offsets = try file.map { file throws(HarnessError) in
+      try FileCorruptor.flip(file, bits: 1 + Int(random.below(4)), &random)
     }
     if isRunning { _ = nodes.kill(node) }
     let name = (file ?? "").split(separator: "/").suffix(2).joined(separator: "/")
-    let what = "flip \(places?.count ?? 0) bits of \(node) \(name)"
-    return RunningFault(what: what, hold: .milliseconds(200)) { () async throws(LiveFailure) in
-      let evidence = "bytes \(places ?? []) of \(name) changed"
-      return try await self.revive(node, (places ?? []).isEmpty ? nil : evidence, mayWipe: false)
+    let summary = "flip \(offsets?.count ?? 0) bits of \(node) \(name)"
+    return ActiveFault(summary: summary, duration: .milliseconds(200)) {
+      () async throws(HarnessError) in
+      let evidence = "bytes \(offsets ?? []) of \(name) changed"
+      return try await self.startAndAwaitCatchUp(
+        node, (offsets ?? []).isEmpty ? nil : evidence, mayWipe: false)
     }
   }
 
-  /// A file of one node, which is down, ends earlier. Where that leaves too little to start from,
-  /// the operator does what the node says: another disk.
-  func truncate(_ dice: inout Dice) async throws(LiveFailure) -> RunningFault? {
-    guard let node = victimOfDamage(&dice) else { return nil }
+  /// Truncates a file of a stopped node. If the node then refuses to start, its disk is wiped, as
+  /// its error message advises.
+  func truncate(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
+    guard let node = claimDamageVictim(&random) else { return nil }
     _ = nodes.kill(node)
-    let files = DiskDamage.files(nodes.data(node))
-    let file = files.isEmpty ? nil : files.pick(&dice)
-    let length = try file.flatMap { file throws(LiveFailure) in
-      try DiskDamage.truncate(file, &dice)
+    let files = FileCorruptor.files(nodes.data(node))
+    let file = files.isEmpty ? nil : files.pick(&random)
+    let length = try file.flatMap { file throws(HarnessError) in
+      try FileCorruptor.truncate(file, &random)
     }
     let name = (file ?? "").split(separator: "/").suffix(2).joined(separator: "/")
-    return RunningFault(what: "truncate \(node) \(name)", hold: .milliseconds(200)) {
-      () async throws(LiveFailure) in
-      try await self.revive(node, length.map { "\(name) ends at \($0) now" }, mayWipe: true)
+    return ActiveFault(summary: "truncate \(node) \(name)", duration: .milliseconds(200)) {
+      () async throws(HarnessError) in
+      try await self.startAndAwaitCatchUp(
+        node, length.map { "\(name) ends at \($0) now" }, mayWipe: true)
     }
   }
 
-  /// One node returns with an empty disk, and the cluster takes it in again by itself.
-  func wipe(_ dice: inout Dice) async throws(LiveFailure) -> RunningFault? {
-    guard let node = victimOfDamage(&dice) else { return nil }
+  /// Restarts one node with an empty disk. The cluster must readmit it automatically.
+  func wipe(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
+    guard let node = claimDamageVictim(&random) else { return nil }
     let isKilled = nodes.kill(node)
     nodes.wipe(node)
-    let hold = Duration.milliseconds(200 + dice.below(1500))
-    return RunningFault(what: "wipe \(node)", hold: hold) { () async throws(LiveFailure) in
-      try await self.revive(
+    let duration = Duration.milliseconds(200 + random.below(1500))
+    return ActiveFault(summary: "wipe \(node)", duration: duration) {
+      () async throws(HarnessError) in
+      try await self.startAndAwaitCatchUp(
         node, isKilled ? "its directory was emptied" : nil, mayWipe: false)
     }
   }
 
-  /// A node whose disk may be damaged, claimed: all others are whole and in step.
-  func victimOfDamage(_ dice: inout Dice) -> NodeID? {
-    let node = nodes.ids.pick(&dice)
+  /// Claims a random node for disk damage. Returns nil if the node is taken or too many disks are
+  /// already damaged.
+  func claimDamageVictim(_ random: inout SeededRandom) -> NodeID? {
+    let node = nodes.ids.pick(&random)
     guard claims.claim([node]) else { return nil }
-    guard claims.damage(node) else {
+    guard claims.markDamaged(node) else {
       claims.release([node])
       return nil
     }
     return node
   }
 
-  /// Starts the node and waits until it is in step again.
-  func revive(
+  /// Starts the node, waits up to 60 s for it to catch up, and releases its claim.
+  func startAndAwaitCatchUp(
     _ node: NodeID, _ evidence: String?, mayWipe: Bool
-  ) async throws(LiveFailure) -> Injection {
+  ) async throws(HarnessError) -> FaultInjectionResult {
     defer { claims.release([node]) }
     try nodes.start(node)
-    let began = watch.now
+    let startTime = stopwatch.now
     var wiped = ""
-    while watch.now - began < 60_000_000_000 {
-      if await isInStep(node) {
-        claims.repaired(node)
+    while stopwatch.now - startTime < 60_000_000_000 {
+      if await isCaughtUp(node) {
+        claims.markRepaired(node)
         guard let evidence else { return .notInjected("the node held nothing to damage") }
-        let milliseconds = (watch.now - began) / 1_000_000
+        let milliseconds = (stopwatch.now - startTime) / 1_000_000
         return .injected("\(evidence); \(wiped)in step \(milliseconds) ms after its start")
       }
-      if mayWipe, wiped.isEmpty, nodes.process(node)?.ended() != nil {
+      if mayWipe, wiped.isEmpty, nodes.process(node)?.exitStatus() != nil {
         wiped = "it refused to start and got another disk; "
         _ = nodes.kill(node)
         nodes.wipe(node)
@@ -101,16 +107,17 @@ extension Nemesis {
       }
       try? await Task.sleep(for: .milliseconds(100))
     }
-    // It stays damaged: no other disk may be touched, and the end of the run will tell.
+    // The node still counts as damaged, which protects the other disks. The final check reports it.
     return .injected("\(evidence ?? ""); \(wiped)not in step within 60 s")
   }
 
-  /// Whether it votes, and has applied what the leader has committed.
-  private func isInStep(_ node: NodeID) async -> Bool {
-    let attendance = Attendance(nodes, client)
-    guard let leader = await leader(), let ahead = await attendance.status(leader),
-      let own = await attendance.status(node)
+  /// Whether the node is a voter and has applied the leader's commit index.
+  private func isCaughtUp(_ node: NodeID) async -> Bool {
+    let health = ClusterHealthCheck(nodes, client)
+    guard let leader = await leader(), let leaderStatus = await health.status(leader),
+      let nodeStatus = await health.status(node)
     else { return false }
-    return own.appliedIndex >= ahead.commitIndex && (own.role == .follower || own.role == .leader)
+    return nodeStatus.appliedIndex >= leaderStatus.commitIndex
+      && (nodeStatus.role == .follower || nodeStatus.role == .leader)
   }
 }

@@ -3,79 +3,84 @@ internal import Faults
 internal import RaftTypes
 
 extension Nemesis {
-  /// A partition of any shape, both ways.
-  func partition(_ dice: inout Dice) async throws(LiveFailure) -> RunningFault? {
+  /// Creates a symmetric network partition of a random shape.
+  func partition(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
     let shapes: [PartitionShape] = [.one, .minority, .leaderAlone, .leaderAlone, .bridge]
     let rings: [PartitionShape] = nodes.ids.count > 3 ? [.majoritiesRing] : []
-    let shape = (shapes + rings).pick(&dice)
+    let shape = (shapes + rings).pick(&random)
     let leader = await leader()
-    return try cut(shape, leader, 800 + dice.below(4000), &dice)
+    return try cut(shape, leader, 800 + random.below(4000), &random)
   }
 
-  /// One direction only: of one pair, or of all that goes to one node.
-  func oneWay(_ dice: inout Dice) throws(LiveFailure) -> RunningFault? {
-    let shape: PartitionShape = dice.chance(1, in: 2) ? .deaf : .oneWay
-    return try cut(shape, nil, 800 + dice.below(4000), &dice)
+  /// Drops traffic in one direction, either between two nodes or from all nodes to one.
+  func oneWay(_ random: inout SeededRandom) throws(HarnessError) -> ActiveFault? {
+    let shape: PartitionShape = random.chance(1, in: 2) ? .deaf : .oneWay
+    return try cut(shape, nil, 800 + random.below(4000), &random)
   }
 
   private func cut(
-    _ shape: PartitionShape, _ leader: NodeID?, _ milliseconds: UInt64, _ dice: inout Dice
-  ) throws(LiveFailure) -> RunningFault? {
-    let paths = shape.paths(among: nodes.ids, leader: leader, &dice)
+    _ shape: PartitionShape, _ leader: NodeID?, _ milliseconds: UInt64, _ random: inout SeededRandom
+  ) throws(HarnessError) -> ActiveFault? {
+    let paths = shape.paths(among: nodes.ids, leader: leader, &random)
     guard !paths.isEmpty else { return nil }
-    var trouble = LinkTrouble()
-    trouble.isCut = true
-    return try disturb(.cut, trouble, "\(shape): \(paths.words)", paths, milliseconds)
+    var impairment = LinkImpairment()
+    impairment.isCut = true
+    return try degradeNetwork(.cut, impairment, "\(shape): \(paths.formatted)", paths, milliseconds)
   }
 
-  /// Slow, lossy, narrow or disorderly: all paths, those of one node, or one.
-  func disturb(_ kind: NemesisKind, _ dice: inout Dice) throws(LiveFailure) -> RunningFault? {
-    guard let effect = kind.trouble else { return nil }
+  /// Adds delay, loss, a bandwidth limit, duplication or reordering to all paths, to one node's
+  /// paths, or to its outgoing paths.
+  func degradeNetwork(_ kind: NemesisKind, _ random: inout SeededRandom) throws(HarnessError)
+    -> ActiveFault?
+  {
+    guard let effect = kind.impairment else { return nil }
     let all = nodes.ids.flatMap { a in
-      nodes.ids.filter { $0 != a }.map { Path(from: a, to: $0) }
+      nodes.ids.filter { $0 != a }.map { NetworkPath(from: a, to: $0) }
     }
-    let center = nodes.ids.pick(&dice)
+    let center = nodes.ids.pick(&random)
     let paths =
-      switch dice.below(3) {
+      switch random.below(3) {
       case 0: all
       case 1: all.filter { $0.from == center || $0.to == center }
       default: all.filter { $0.from == center }
       }
-    var trouble = LinkTrouble()
+    var impairment = LinkImpairment()
     var size = ""
     switch effect {
     case .delay:
-      trouble.delay = 5 + dice.below(60)
-      trouble.jitter = dice.below(60)
-      size = "\(trouble.delay)+\(trouble.jitter) ms"
+      impairment.delay = 5 + random.below(60)
+      impairment.jitter = random.below(60)
+      size = "\(impairment.delay)+\(impairment.jitter) ms"
     case .loss:
-      trouble.loss = 10 + dice.below(90)
-      size = "\(trouble.loss) ‰"
+      impairment.loss = 10 + random.below(90)
+      size = "\(impairment.loss) ‰"
     case .bandwidth:
-      trouble.bytesPerSecond = 30_000 + dice.below(150_000)
-      size = "\((trouble.bytesPerSecond ?? 0) / 1000) kB/s"
+      impairment.bytesPerSecond = 30_000 + random.below(150_000)
+      size = "\((impairment.bytesPerSecond ?? 0) / 1000) kB/s"
     case .duplication:
-      trouble.duplication = 50 + dice.below(450)
-      size = "\(trouble.duplication) ‰"
+      impairment.duplication = 50 + random.below(450)
+      size = "\(impairment.duplication) ‰"
     case .reordering:
-      trouble.reordering = 20 + dice.below(200)
-      size = "\(trouble.reordering) ‰"
-    case .cut: trouble.isCut = true
+      impairment.reordering = 20 + random.below(200)
+      size = "\(impairment.reordering) ‰"
+    case .cut: impairment.isCut = true
     }
-    let place = paths.count == all.count ? "everywhere" : paths.words
-    return try disturb(effect, trouble, "\(kind) \(size) \(place)", paths, 1500 + dice.below(4000))
+    let scope = paths.count == all.count ? "everywhere" : paths.formatted
+    return try degradeNetwork(
+      effect, impairment, "\(kind) \(size) \(scope)", paths, 1500 + random.below(4000))
   }
 
-  private func disturb(
-    _ effect: Trouble, _ trouble: LinkTrouble, _ what: String, _ paths: [Path],
+  private func degradeNetwork(
+    _ effect: LinkImpairmentKind, _ impairment: LinkImpairment, _ summary: String,
+    _ paths: [NetworkPath],
     _ milliseconds: UInt64
-  ) throws(LiveFailure) -> RunningFault {
+  ) throws(HarnessError) -> ActiveFault {
     let before = try effects(on: paths)
-    let id = try self.trouble(trouble, paths)
-    return RunningFault(what: what, hold: .milliseconds(milliseconds)) {
-      () async throws(LiveFailure) in
+    let id = try self.addImpairment(impairment, paths)
+    return ActiveFault(summary: summary, duration: .milliseconds(milliseconds)) {
+      () async throws(HarnessError) in
       let count = (try self.effects(on: paths) - before)[effect]
-      try self.relieve(id)
+      try self.removeImpairment(id)
       return count > 0
         ? .injected("\(count) frames or packets met it")
         : .notInjected("nothing was under way on these paths")
@@ -83,7 +88,7 @@ extension Nemesis {
   }
 }
 
-extension [Path] {
-  /// `n1→n2 n2→n1`.
-  var words: String { map { "\($0.from)→\($0.to)" }.joined(separator: " ") }
+extension [NetworkPath] {
+  /// The paths formatted like `n1→n2 n2→n1`.
+  var formatted: String { map { "\($0.from)→\($0.to)" }.joined(separator: " ") }
 }

@@ -5,52 +5,54 @@ internal import KeyValueClient
 internal import RaftTypes
 
 extension Nemesis {
-  /// One request about very many keys, a deletion or a comparison: no node may be busy with it for
-  /// long, since everybody else waits meanwhile.
-  func askMuch(_ dice: inout Dice) async throws(LiveFailure) -> RunningFault? {
-    // All of them: a turn of a node that somebody freezes takes as long as the frost.
+  /// Deletes or compares a very large key range in one request, and checks that this blocks no
+  /// node's event loop for long.
+  func sendLargeRequest(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
+    // Claim all nodes: a concurrent pause would show up as a slow event-loop iteration.
     guard claims.claim(nodes.ids) else { return nil }
-    let isDeletion = dice.chance(1, in: 2)
-    let what = isDeletion ? "delete many keys" : "compare many keys"
-    let patient = nodes.client(
+    let isDeletion = random.chance(1, in: 2)
+    let summary = isDeletion ? "delete many keys" : "compare many keys"
+    let longTimeoutClient = nodes.client(
       deadline: .seconds(20),
       replyTimeout: .seconds(20))
-    let many = KeyRange.prefix(Array("many/".utf8)[...])
-    let count = await fill(patient)
-    let before = await longTurns()
-    var trouble: String?
+    let range = KeyRange.prefix(Array("many/".utf8)[...])
+    let count = await fill(longTimeoutClient)
+    let before = await slowIterations()
+    var failure: String?
     do throws(ClientError) {
       if isDeletion {
-        try await patient.delete(many, ifUnknown: .sendAgain)
+        try await longTimeoutClient.delete(range, ifUnknown: .sendAgain)
       } else {
-        let compare = Comparison(range: many, relation: .greater, target: .version(0))
-        try await patient.transact(
+        let compare = Comparison(range: range, relation: .greater, target: .version(0))
+        try await longTimeoutClient.transact(
           Transaction(compare: [compare], success: [], failure: []), ifUnknown: .sendAgain)
       }
     } catch {
-      trouble = error.message
+      failure = error.message
     }
-    let after = await longTurns()
+    let after = await slowIterations()
     for id in nodes.ids where after[id] ?? 0 > before[id] ?? 0 {
-      complain("\(id) took more than \(Limits.longestTurn) s for a turn: \(what), \(count) of them")
+      recordProblem(
+        "\(id) took more than \(Limits.maxIterationSeconds) s for a turn: \(summary), \(count) of them"
+      )
     }
-    let injection: Injection =
-      trouble.map { .notInjected($0) } ?? .injected("one request about \(count) keys was answered")
-    return RunningFault(what: what, hold: .zero) { () async throws(LiveFailure) in
-      patient.close()
+    let injection: FaultInjectionResult =
+      failure.map { .notInjected($0) } ?? .injected("one request about \(count) keys was answered")
+    return ActiveFault(summary: summary, duration: .zero) { () async throws(HarnessError) in
+      longTimeoutClient.close()
       self.claims.release(self.nodes.ids)
       return injection
     }
   }
 
-  // Writes what is missing of the many keys; returns how many there are.
+  // Writes the keys for the large request and returns how many were written.
   private func fill(_ client: KeyValueClient) async -> Int {
     let size = 100
     return await withTaskGroup(of: Int.self) { group in
-      for lane in 0..<8 {
+      for worker in 0..<8 {
         group.addTask {
           var written = 0
-          for number in stride(from: lane * size, to: Limits.manyKeys, by: 8 * size) {
+          for number in stride(from: worker * size, to: Limits.largeRequestKeys, by: 8 * size) {
             let puts = (number..<number + size).map { key in
               Transaction.Step.put(Put(key: Array("many/\(key)".utf8)[...], value: [1]))
             }
@@ -66,20 +68,20 @@ extension Nemesis {
     }
   }
 
-  /// How many turns of each node have taken longer than any should, since its start.
-  private func longTurns() async -> [NodeID: Int] {
-    var turns: [NodeID: Int] = [:]
+  /// Returns each node's count of event-loop iterations above the limit since it started.
+  private func slowIterations() async -> [NodeID: Int] {
+    var counts: [NodeID: Int] = [:]
     for id in nodes.ids {
       let page = await nodes.get("/metrics", of: id)?.body ?? ""
-      turns[id] = TurnCount.above(Limits.longestTurn, in: page)
+      counts[id] = EventLoopHistogram.above(Limits.maxIterationSeconds, in: page)
     }
-    return turns
+    return counts
   }
 }
 
-/// Reads the histogram of a node's turns.
-enum TurnCount {
-  /// How many turns took longer than `bound` seconds, which is one of the histogram's own bounds.
+/// Reads the histogram of event-loop iteration times from a node's metrics.
+enum EventLoopHistogram {
+  /// Returns the number of iterations longer than `bound` seconds, which must be a bucket bound.
   static func above(_ bound: Double, in page: String) -> Int? {
     guard let all = value(of: "quoin_loop_turn_seconds_count", in: page),
       let short = value(of: "quoin_loop_turn_seconds_bucket{le=\"\(bound)\"}", in: page)

@@ -4,24 +4,26 @@ internal import RaftTypes
 internal import Synchronization
 
 extension Nemesis {
-  /// One node ends, and starts as the other version of the program: up and down, so that every
-  /// mixture comes about.
-  func changeVersion(_ dice: inout Dice) async throws(LiveFailure) -> RunningFault? {
-    // The lowest bit that a counter sets: of n nodes this shows all mixtures in 2^n steps.
+  /// Restarts one node with the other kvnode version. Repeated upgrades and downgrades cover every
+  /// mix of versions.
+  func changeVersion(_ random: inout SeededRandom) async throws(HarnessError) -> ActiveFault? {
+    // Gray code order: toggling the node at the counter's lowest set bit visits all 2^n mixes in
+    // 2^n steps.
     let step = versionsChanged.load(ordering: .relaxed) + 1
     let node = nodes.ids[step.trailingZeroBitCount % nodes.ids.count]
     guard claims.claim([node]) else { return nil }
     versionsChanged.add(1, ordering: .relaxed)
-    if dice.chance(1, in: 4) {
+    if random.chance(1, in: 4) {
       _ = nodes.kill(node)
     } else {
       _ = await nodes.stop(node)
     }
-    let others = nodes.exchangeProgram(of: node)
-    let what = "another version for \(node)"
-    return RunningFault(what: what, hold: .zero) { () async throws(LiveFailure) in
-      let mixture = others.isEmpty ? "nobody runs" : "\(others.words) ran"
-      return try await self.revive(node, "\(mixture) the other version", mayWipe: false)
+    let others = nodes.toggleVersion(of: node)
+    let summary = "another version for \(node)"
+    return ActiveFault(summary: summary, duration: .zero) { () async throws(HarnessError) in
+      let mixture = others.isEmpty ? "nobody runs" : "\(others.formatted) ran"
+      return try await self.startAndAwaitCatchUp(
+        node, "\(mixture) the other version", mayWipe: false)
     }
   }
 }

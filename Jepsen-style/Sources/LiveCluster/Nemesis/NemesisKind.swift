@@ -1,16 +1,16 @@
-/// Families of faults that a run is asked for by name.
+/// The kinds of fault that can be selected on the command line.
 package enum NemesisKind: String, CaseIterable, Sendable {
   case kill, pause, restart, partition, oneway, delay, loss, bandwidth, duplicate, reorder
   case transfer, clock, flip, truncate, wipe, member
   case fullDisk = "full-disk"
-  /// What operators do.
+  /// Restores an old copy of a data directory. This and the next cases simulate operator actions.
   case oldCopy = "old-copy"
   case clone, date, container, version
-  /// One request about very many keys.
+  /// Sends one request that covers a very large number of keys.
   case large
 
-  /// What the network must be able to do for it; nil when none of the network's business.
-  var trouble: Trouble? {
+  /// The network impairment that this fault requires, or nil if it is not a network fault.
+  var impairment: LinkImpairmentKind? {
     switch self {
     case .partition, .oneway: .cut
     case .delay: .delay
@@ -24,17 +24,19 @@ package enum NemesisKind: String, CaseIterable, Sendable {
     }
   }
 
-  /// Why it cannot be injected here; nil when it can.
-  /// - Parameter hasOther: whether another version of kvnode is at hand.
-  package func obstacle(_ network: [Trouble], _ hasOther: Bool = false) -> String? {
-    if let trouble, !network.contains(trouble) {
+  /// Returns the reason why this fault cannot be injected here, or nil if it can.
+  /// - Parameter hasOtherVersion: Whether a second kvnode version is available.
+  package func unavailableReason(_ network: [LinkImpairmentKind], _ hasOtherVersion: Bool = false)
+    -> String?
+  {
+    if let impairment, !network.contains(impairment) {
       return "this network cannot do it; the other kind may (see Outcomes.md)"
     }
     return switch self {
-    case .clock, .date: FakeClock.obstacle
-    case .container: ChildProcess.containerObstacle
-    case .version: hasOther ? nil : "name another version's program: --other-kvnode PATH"
-    case .fullDisk: SmallDisk.obstacle
+    case .clock, .date: FakeClock.unavailableReason
+    case .container: ChildProcess.containerUnavailableReason
+    case .version: hasOtherVersion ? nil : "name another version's program: --other-kvnode PATH"
+    case .fullDisk: TmpfsDisk.unavailableReason
     default: nil
     }
   }

@@ -1,27 +1,26 @@
 internal import Glibc
 
-// A container, as far as numbers of processes go: a namespace of them, in which the program is
-// number 1.
+// Simulates a container with a PID namespace in which the program is PID 1.
 extension ChildProcess {
-  /// The words that start what follows them in one.
-  static let container = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
+  /// The command prefix that runs a program in a new PID namespace.
+  static let containerPrefix = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
-  /// Why this machine cannot do it; nil when it can.
-  static var containerObstacle: String? {
-    geteuid() == 0 && Command.exists("unshare")
+  /// The reason why PID namespaces cannot be used, or nil if they can.
+  static var containerUnavailableReason: String? {
+    geteuid() == 0 && ExternalCommand.exists("unshare")
       ? nil : "only root may make namespaces of processes, with unshare (Debian: util-linux)"
   }
 
-  /// The first process of the container that this one made, by its number outside.
-  var contained: pid_t? {
+  /// The host PID of the container's init process, or nil if there is no container.
+  var containerInitPID: pid_t? {
     guard TextFile.read("/proc/\(pid)/comm") == "unshare\n" else { return nil }
     let children = TextFile.read("/proc/\(pid)/task/\(pid)/children").split(separator: " ")
     return children.first.flatMap { pid_t($0) }
   }
 
-  /// The number that the program has for itself.
-  var numberInside: pid_t? {
-    let status = TextFile.read("/proc/\(contained ?? pid)/status")
+  /// The program's PID as seen inside its own namespace.
+  var namespacePID: pid_t? {
+    let status = TextFile.read("/proc/\(containerInitPID ?? pid)/status")
     let line = status.split(separator: "\n").first { $0.hasPrefix("NSpid:") }
     return line?.split(whereSeparator: \.isWhitespace).last.flatMap { pid_t($0) }
   }

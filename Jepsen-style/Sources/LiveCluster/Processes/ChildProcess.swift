@@ -1,26 +1,25 @@
 package import Glibc
 internal import Synchronization
 
-/// A program that the harness has started, and that it alone ends.
+/// A process that the harness has spawned. It is killed when this object is deallocated.
 package final class ChildProcess: Sendable {
-  /// How a process ended.
-  package enum Ending: Equatable, Sendable {
+  package enum ExitStatus: Equatable, Sendable {
     case exit(Int32)
     case signal(Int32)
   }
 
   package let pid: pid_t
-  private let ending = Mutex<Ending?>(nil)
+  private let reapedStatus = Mutex<ExitStatus?>(nil)
 
-  /// Starts `words[0]`, found in PATH, with its outputs appended to `log`.
+  /// Spawns `arguments[0]`, searched in PATH, and appends its stdout and stderr to `log`.
   ///
   /// - Parameters:
-  ///   - group: the process group it joins; its own when 0.
-  ///   - variables: set on top of this process's environment, less Quoin's own variables.
+  ///   - group: The process group to join, or 0 for a new one.
+  ///   - variables: Added to this process's environment, from which `QUOIN_*` is removed.
   package init(
-    _ words: [String], log: String, input: Int32? = nil, group: pid_t = 0,
+    _ arguments: [String], log: String, input: Int32? = nil, group: pid_t = 0,
     variables: [String] = []
-  ) throws(LiveFailure) {
+  ) throws(HarnessError) {
     var actions = posix_spawn_file_actions_t()
     var attributes = posix_spawnattr_t()
     posix_spawn_file_actions_init(&actions)
@@ -38,64 +37,64 @@ package final class ChildProcess: Sendable {
     posix_spawn_file_actions_adddup2(&actions, 1, 2)
     posix_spawnattr_setpgroup(&attributes, group)
     posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETPGROUP))
-    var argv: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) }
+    var argv: [UnsafeMutablePointer<CChar>?] = arguments.map { strdup($0) }
     var envp: [UnsafeMutablePointer<CChar>?] = (Self.environment + variables).map { strdup($0) }
     argv.append(nil)
     envp.append(nil)
-    defer { for word in argv + envp { free(word) } }
+    defer { for argument in argv + envp { free(argument) } }
     var pid: pid_t = 0
-    let code = DescriptorGate.pass {
-      posix_spawnp(&pid, words[0], &actions, &attributes, argv, envp)
+    let code = ProcessSpawnLock.withLock {
+      posix_spawnp(&pid, arguments[0], &actions, &attributes, argv, envp)
     }
     guard code == 0 else {
-      throw LiveFailure("cannot run \(words[0]): \(String(cString: strerror(code)))")
+      throw HarnessError("cannot run \(arguments[0]): \(String(cString: strerror(code)))")
     }
     self.pid = pid
   }
 
-  deinit { end() }
+  deinit { terminate() }
 
-  /// Sends a signal, unless it is over; in a container to its first process.
+  /// Signals the process, or its container's init process, unless it has exited.
   package func signal(_ number: Int32) {
-    ending.withLock { if $0 == nil { kill(contained ?? pid, number) } }
+    reapedStatus.withLock { if $0 == nil { kill(containerInitPID ?? pid, number) } }
   }
 
-  /// How it ended; nil while it runs.
-  package func ended() -> Ending? {
-    ending.withLock { ending in
-      if ending == nil { ending = reap(WNOHANG) }
-      return ending
+  /// Returns nil while the process is running.
+  package func exitStatus() -> ExitStatus? {
+    reapedStatus.withLock { status in
+      if status == nil { status = reap(WNOHANG) }
+      return status
     }
   }
 
-  /// How it ended; nil when it still runs after that time.
-  package func ended(within patience: Duration) async -> Ending? {
-    let deadline = ContinuousClock.now + patience
-    while ended() == nil, ContinuousClock.now < deadline {
+  /// Waits for the process to exit. Returns nil on timeout.
+  package func exitStatus(within timeout: Duration) async -> ExitStatus? {
+    let deadline = ContinuousClock.now + timeout
+    while exitStatus() == nil, ContinuousClock.now < deadline {
       try? await Task.sleep(for: .milliseconds(10))
     }
-    return ended()
+    return exitStatus()
   }
 
-  /// Kills it, unless it is over, and waits until it is.
-  package func end() {
-    ending.withLock { ending in
-      guard ending == nil else { return }
-      // Whoever made a container ends as its first process does.
-      kill(contained ?? pid, SIGKILL)
-      ending = reap(0)
+  /// Kills the process if it is still running, and reaps it.
+  package func terminate() {
+    reapedStatus.withLock { status in
+      guard status == nil else { return }
+      // unshare(1) exits with the same status as the container's init process.
+      kill(containerInitPID ?? pid, SIGKILL)
+      status = reap(0)
     }
   }
 
-  /// The letter that the kernel gives its state, as in proc(5): `T` is stopped.
+  /// The process state from proc(5), such as `T` for stopped.
   package var kernelState: Character? {
-    // The name may hold anything; the state follows its last parenthesis.
+    // The command name may contain any character, so look for the state after the last parenthesis.
     let text = TextFile.read("/proc/\(pid)/stat")
     guard let close = text.lastIndex(of: ")") else { return nil }
     return text[text.index(after: close)...].first { $0 != " " }
   }
 
-  private func reap(_ options: Int32) -> Ending? {
+  private func reap(_ options: Int32) -> ExitStatus? {
     var status: Int32 = 0
     var result = waitpid(pid, &status, options)
     while result < 0, errno == EINTR { result = waitpid(pid, &status, options) }

@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// Whole files, read and written at once.
+/// Reads and writes whole files.
 package enum TextFile {
   /// The content; empty when there is no such file.
   package static func read(_ path: String) -> String {
@@ -22,7 +22,7 @@ package enum TextFile {
   }
 
   /// Replaces the content.
-  package static func write(_ bytes: some Collection<UInt8>, to path: String) throws(LiveFailure) {
+  package static func write(_ bytes: some Collection<UInt8>, to path: String) throws(HarnessError) {
     let descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
     guard descriptor >= 0 else { throw failure("open", path) }
     defer { close(descriptor) }
@@ -35,12 +35,12 @@ package enum TextFile {
   }
 
   /// Replaces the content.
-  package static func write(_ text: String, to path: String) throws(LiveFailure) {
+  package static func write(_ text: String, to path: String) throws(HarnessError) {
     try write(text.utf8, to: path)
   }
 
-  /// What errno says about a call on `path`.
-  static func failure(_ call: String, _ path: String) -> LiveFailure {
-    LiveFailure("\(call) \(path): \(String(cString: strerror(errno)))")
+  /// Returns an error that describes `errno` after a failed system call on `path`.
+  static func failure(_ call: String, _ path: String) -> HarnessError {
+    HarnessError("\(call) \(path): \(String(cString: strerror(errno)))")
   }
 }

@@ -2,12 +2,12 @@ internal import Glibc
 
 /// A non-blocking TCP socket on the loopback interface.
 enum LoopbackSocket {
-  /// A listening one.
-  static func listening(_ host: String, _ port: UInt16) throws(LiveFailure) -> Int32 {
+  /// Creates a listening socket.
+  static func listening(_ host: String, _ port: UInt16) throws(HarnessError) -> Int32 {
     let socket = try make()
     var yes: Int32 = 1
     setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
-    guard with(host, port, { bind(socket, $0, $1) }) == 0, listen(socket, 64) == 0 else {
+    guard withAddress(host, port, { bind(socket, $0, $1) }) == 0, listen(socket, 64) == 0 else {
       let failure = TextFile.failure("listen on", "\(host):\(port)")
       close(socket)
       throw failure
@@ -15,10 +15,10 @@ enum LoopbackSocket {
     return socket
   }
 
-  /// One that is connecting; writable when it is, or has failed.
-  static func connecting(_ host: String, _ port: UInt16) throws(LiveFailure) -> Int32 {
+  /// Starts connecting a new socket, which becomes writable on success or failure.
+  static func connecting(_ host: String, _ port: UInt16) throws(HarnessError) -> Int32 {
     let socket = try make()
-    if with(host, port, { connect(socket, $0, $1) }) != 0, errno != EINPROGRESS {
+    if withAddress(host, port, { connect(socket, $0, $1) }) != 0, errno != EINPROGRESS {
       let failure = TextFile.failure("connect to", "\(host):\(port)")
       close(socket)
       throw failure
@@ -28,7 +28,7 @@ enum LoopbackSocket {
 
   /// The next connection of a listening socket.
   static func accepted(_ listener: Int32) -> Int32? {
-    DescriptorGate.pass {
+    ProcessSpawnLock.withLock {
       let socket = accept(listener, nil, nil)
       guard socket >= 0 else { return nil }
       prepare(socket)
@@ -43,14 +43,14 @@ enum LoopbackSocket {
     return getsockopt(socket, SOL_SOCKET, SO_ERROR, &code, &size) == 0 && code == 0
   }
 
-  /// Makes closing a reset instead of an orderly end.
-  static func willReset(_ socket: Int32) {
+  /// Makes close(2) send RST instead of FIN.
+  static func resetOnClose(_ socket: Int32) {
     var linger = linger(l_onoff: 1, l_linger: 0)
     setsockopt(socket, SOL_SOCKET, SO_LINGER, &linger, socklen_t(MemoryLayout<linger>.size))
   }
 
-  private static func make() throws(LiveFailure) -> Int32 {
-    let made = DescriptorGate.pass {
+  private static func make() throws(HarnessError) -> Int32 {
+    let made = ProcessSpawnLock.withLock {
       let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
       if socket >= 0 { prepare(socket) }
       return socket
@@ -67,7 +67,7 @@ enum LoopbackSocket {
       socket, Int32(IPPROTO_TCP), TCP_NODELAY, &yes, socklen_t(MemoryLayout<Int32>.size))
   }
 
-  private static func with(
+  private static func withAddress(
     _ host: String, _ port: UInt16, _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32
   ) -> Int32 {
     var address = sockaddr_in()

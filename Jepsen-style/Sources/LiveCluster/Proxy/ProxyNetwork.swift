@@ -5,41 +5,42 @@ internal import NIOPosix
 package import RaftTypes
 internal import Synchronization
 
-/// Loopback, with a proxy of our own between the nodes: every node is dialed at an address where
-/// the proxy listens. It tells who dials by the hello, or under TLS by the process. Needs no
-/// privilege.
-package final class ProxyNetwork: LiveNetwork {
+/// An unprivileged test network that routes all peer connections through a loopback proxy. The
+/// proxy identifies the dialing node by its hello frame or, under TLS, by its process.
+package final class ProxyNetwork: FaultInjectingNetwork {
   private let host: String
   private let ports: (client: UInt16, dialed: UInt16, listens: UInt16)
-  private let pump: ProxyPump
+  private let eventLoop: ProxyEventLoop
   private let pool: NIOThreadPool
 
-  package static let abilities = Trouble.allCases
+  package static let supportedImpairments = LinkImpairmentKind.allCases
 
-  /// - Parameter host: an address of 127.0.0.0/8 that nobody else uses.
+  /// - Parameter host: An unused address in 127.0.0.0/8.
   package init(
     _ nodes: [NodeID], host: String, basePort: UInt16 = 21000, seed: UInt64,
     isEncrypted: Bool = false
-  ) throws(LiveFailure) {
+  ) throws(HarnessError) {
     self.host = host
     ports = (basePort, basePort + 100, basePort + 200)
-    pump = try ProxyPump(seed: seed, isEncrypted: isEncrypted)
+    eventLoop = try ProxyEventLoop(seed: seed, isEncrypted: isEncrypted)
     for node in nodes {
       let number = UInt16(node.number)
-      try pump.listen(
+      try eventLoop.listen(
         for: node, at: (host, ports.dialed + number), target: (host, ports.listens + number))
     }
     pool = NIOThreadPool(numberOfThreads: 1)
     pool.start()
-    let pump = pump
-    pool.submit { _ in pump.run() }
+    let eventLoop = eventLoop
+    pool.submit { _ in eventLoop.run() }
   }
 
-  package func set(_ trouble: LinkTrouble, on path: Path) throws(LiveFailure) {
-    pump.set(trouble, on: path)
+  package func set(_ impairment: LinkImpairment, on path: NetworkPath) throws(HarnessError) {
+    eventLoop.set(impairment, on: path)
   }
 
-  package func effects(on path: Path) throws(LiveFailure) -> LinkEffects { pump.effects(on: path) }
+  package func effects(on path: NetworkPath) throws(HarnessError) -> LinkImpairmentCounters {
+    eventLoop.effects(on: path)
+  }
 
   package func peerAddress(_ node: NodeID) -> (listens: String, dialed: String) {
     let number = UInt16(node.number)
@@ -50,10 +51,10 @@ package final class ProxyNetwork: LiveNetwork {
     (host, ports.client + UInt16(node.number))
   }
 
-  package func wrapper(_ node: NodeID) -> [String] { [] }
+  package func commandPrefix(_ node: NodeID) -> [String] { [] }
 
   package func close() {
-    pump.stop()
+    eventLoop.stop()
     pool.shutdownGracefully { _ in }
   }
 }

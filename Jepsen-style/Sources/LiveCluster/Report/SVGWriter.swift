@@ -9,20 +9,19 @@ struct SVGWriter {
     self.height = height
   }
 
-  /// Where text stands relative to its place.
-  enum Anchor: String {
+  /// The alignment of text relative to its coordinates.
+  enum TextAnchor: String {
     case start, middle, end
   }
 
-  /// - Parameter hint: what a viewer shows under the pointer.
   mutating func rectangle(
     x: Double, y: Double, width: Double, height: Double, fill: String, opacity: Double = 1,
-    hint: String = ""
+    tooltip: String = ""
   ) {
-    let title = hint.isEmpty ? "" : "<title>\(Self.escaped(hint))</title>"
+    let title = tooltip.isEmpty ? "" : "<title>\(Self.escaped(tooltip))</title>"
     body +=
-      "<rect x=\"\(x.short)\" y=\"\(y.short)\" width=\"\(max(0, width).short)\" "
-      + "height=\"\(max(0, height).short)\" fill=\"\(fill)\" fill-opacity=\"\(opacity)\">"
+      "<rect x=\"\(x.oneDecimal)\" y=\"\(y.oneDecimal)\" width=\"\(max(0, width).oneDecimal)\" "
+      + "height=\"\(max(0, height).oneDecimal)\" fill=\"\(fill)\" fill-opacity=\"\(opacity)\">"
       + "\(title)</rect>\n"
   }
 
@@ -30,31 +29,31 @@ struct SVGWriter {
     from a: (x: Double, y: Double), to b: (x: Double, y: Double), stroke: String = "#ddd"
   ) {
     body +=
-      "<line x1=\"\(a.x.short)\" y1=\"\(a.y.short)\" x2=\"\(b.x.short)\" y2=\"\(b.y.short)\" "
+      "<line x1=\"\(a.x.oneDecimal)\" y1=\"\(a.y.oneDecimal)\" x2=\"\(b.x.oneDecimal)\" y2=\"\(b.y.oneDecimal)\" "
       + "stroke=\"\(stroke)\"/>\n"
   }
 
   mutating func polyline(_ points: [(x: Double, y: Double)], stroke: String) {
-    let text = points.map { "\($0.x.short),\($0.y.short)" }.joined(separator: " ")
+    let text = points.map { "\($0.x.oneDecimal),\($0.y.oneDecimal)" }.joined(separator: " ")
     body +=
       "<polyline points=\"\(text)\" fill=\"none\" stroke=\"\(stroke)\" "
       + "stroke-width=\"1.5\"/>\n"
   }
 
   mutating func text(
-    _ text: String, x: Double, y: Double, anchor: Anchor = .start, size: Int = 11,
+    _ text: String, x: Double, y: Double, anchor: TextAnchor = .start, size: Int = 11,
     fill: String = "#333"
   ) {
     body +=
-      "<text x=\"\(x.short)\" y=\"\(y.short)\" text-anchor=\"\(anchor.rawValue)\" "
+      "<text x=\"\(x.oneDecimal)\" y=\"\(y.oneDecimal)\" text-anchor=\"\(anchor.rawValue)\" "
       + "font-size=\"\(size)\" fill=\"\(fill)\">\(Self.escaped(text))</text>\n"
   }
 
-  /// The whole file.
+  /// The complete SVG document.
   var document: String {
     """
-    <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 \(width.short) \(height.short)" \
-    width="\(width.short)" height="\(height.short)" font-family="sans-serif">
+    <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 \(width.oneDecimal) \(height.oneDecimal)" \
+    width="\(width.oneDecimal)" height="\(height.oneDecimal)" font-family="sans-serif">
     <rect width="100%" height="100%" fill="white"/>
     \(body)</svg>
 

@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// The one clock of a run: nanoseconds of CLOCK_MONOTONIC since the run began.
+/// Measures the time since the start of a run with CLOCK_MONOTONIC.
 package struct Stopwatch: Sendable {
   private let begin: UInt64
 

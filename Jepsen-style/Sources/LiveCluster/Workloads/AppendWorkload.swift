@@ -5,74 +5,77 @@ internal import Histories
 internal import KeyValueClient
 internal import Properties
 
-/// Appends to lists and reads of whole lists, several in one transaction. A list is text, its
-/// elements behind each other.
+/// Transactions that append to lists and read whole lists. A list is stored as space-separated
+/// text.
 struct AppendWorkload: Workload {
-  enum Part {
+  enum ListOperation {
     case read(String)
     case append(String, Int64)
   }
 
-  private struct Seen {
+  private struct ReadResult {
     let list: String?
     let revision: Revision
   }
 
-  let property = Property.listAppend
-  private let ring = KeyRing("a", width: 4, lifetime: 300)
+  let property = ConsistencyProperty.listAppend
+  private let keySet = RotatingKeySet("a", width: 4, lifetime: 300)
 
-  func act(_ client: LiveClient, _ dice: inout Dice) async -> Bool {
-    let keys = ring.keys().shuffled(&dice).prefix(1 + Int(dice.below(3)))
+  func performOperation(_ client: WorkloadClient, _ random: inout SeededRandom) async -> Bool {
+    let keys = keySet.keys().shuffled(&random).prefix(1 + Int(random.below(3)))
     return await run(
-      keys.map { dice.chance(1, in: 2) ? .read($0) : .append($0, ring.nextValue()) }, client)
+      keys.map { random.chance(1, in: 2) ? .read($0) : .append($0, keySet.nextValue()) }, client)
   }
 
-  func finalReads() -> [@Sendable (LiveClient) async -> Bool] {
-    ring.groups.map { group in { await self.run(group.map { .read($0) }, $0) } }
+  func finalReads() -> [@Sendable (WorkloadClient) async -> Bool] {
+    keySet.groups.map { group in { await self.run(group.map { .read($0) }, $0) } }
   }
 
-  private func run(_ parts: [Part], _ client: LiveClient) async -> Bool {
-    await client.record("txn", .list(parts.map { $0.history(nil) })) { () throws(ClientError) in
-      for _ in 0..<Limits.optimisticTries {
-        let seen = try await read(parts, client)
-        guard try await commit(parts, seen, client) else { continue }
-        return .ok(.list(zip(parts, seen).map { $0.history($1.list) }))
+  private func run(_ operations: [ListOperation], _ client: WorkloadClient) async -> Bool {
+    await client.record("txn", .list(operations.map { $0.history(nil) })) {
+      () throws(ClientError) in
+      for _ in 0..<Limits.optimisticAttempts {
+        let seen = try await read(operations, client)
+        guard try await commit(operations, seen, client) else { continue }
+        return .ok(.list(zip(operations, seen).map { $0.history($1.list) }))
       }
       return .contended
     }
   }
 
-  private func read(_ parts: [Part], _ client: LiveClient) async throws(ClientError) -> [Seen] {
-    // One key through the path of reads, several through that of transactions.
-    if parts.count == 1 {
-      let (list, revision) = try await client.store.versioned(parts[0].key)
-      return [Seen(list: list, revision: revision)]
+  private func read(_ operations: [ListOperation], _ client: WorkloadClient)
+    async throws(ClientError) -> [ReadResult]
+  {
+    // Use a plain read for one key and a transaction for several, to cover both code paths.
+    if operations.count == 1 {
+      let (list, revision) = try await client.store.versioned(operations[0].key)
+      return [ReadResult(list: list, revision: revision)]
     }
-    let steps = parts.map { Transaction.Step.range(RangeQuery(range: $0.range)) }
-    let answer: TransactionResult
+    let steps = operations.map { Transaction.Step.range(RangeQuery(range: $0.range)) }
+    let response: TransactionResult
     do throws(ClientError) {
       let transaction = Transaction(compare: [], success: steps, failure: [])
-      answer = try await client.store.transact(transaction, ifUnknown: .sendAgain).result
+      response = try await client.store.transact(transaction, ifUnknown: .sendAgain).result
     } catch {
-      // It only reads: whatever became of it, the operation has had no effect.
+      // The transaction is read-only, so it had no effect whatever its outcome.
       throw ClientError(error.code, error.message, outcome: .notApplied, retryable: true)
     }
-    return answer.steps.map { step in
+    return response.steps.map { step in
       guard case .range(let found) = step, let item = found.items.first else {
-        return Seen(list: nil, revision: Revision(0))
+        return ReadResult(list: nil, revision: Revision(0))
       }
-      return Seen(list: item.text, revision: item.modRevision)
+      return ReadResult(list: item.text, revision: item.modRevision)
     }
   }
 
   private func commit(
-    _ parts: [Part], _ seen: [Seen], _ client: LiveClient
+    _ operations: [ListOperation], _ seen: [ReadResult], _ client: WorkloadClient
   ) async throws(ClientError) -> Bool {
     var transaction = Transaction(compare: [], success: [], failure: [])
-    for (part, seen) in zip(parts, seen) {
+    for (operation, seen) in zip(operations, seen) {
       transaction.compare.append(
-        Comparison(range: part.range, relation: .equal, target: .modRevision(seen.revision)))
-      guard case .append(let key, let element) = part else { continue }
+        Comparison(range: operation.range, relation: .equal, target: .modRevision(seen.revision)))
+      guard case .append(let key, let element) = operation else { continue }
       let list = (seen.list.map { $0 + " " } ?? "") + "\(element)"
       transaction.success.append(
         .put(Put(key: Array(key.utf8)[...], value: Array(list.utf8)[...])))
@@ -82,7 +85,7 @@ struct AppendWorkload: Workload {
   }
 }
 
-extension AppendWorkload.Part {
+extension AppendWorkload.ListOperation {
   fileprivate var key: String {
     switch self {
     case .read(let key), .append(let key, _): key
@@ -91,7 +94,7 @@ extension AppendWorkload.Part {
 
   fileprivate var range: KeyRange { .key(Array(key.utf8)[...]) }
 
-  /// `[name key value]`; `list` stands for what was read.
+  /// Returns the history form `[name key value]`. `list` is the value that was read.
   fileprivate func history(_ list: String?) -> HistoryValue {
     switch self {
     case .append(let key, let element): .list([.text("append"), .text(key), .integer(element)])

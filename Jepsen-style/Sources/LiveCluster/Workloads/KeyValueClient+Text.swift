@@ -14,7 +14,7 @@ extension KeyValueClient {
     return (found?.text, found?.modRevision ?? Revision(0))
   }
 
-  /// Writes a key, if `revision` is given on condition that it wrote the key last.
+  /// Writes a key. If `revision` is given, it must match the key's modification revision.
   func write(
     _ key: String, _ text: String, if revision: Revision? = nil
   ) async throws(ClientError) {
@@ -22,8 +22,8 @@ extension KeyValueClient {
     try await put(Array(key.utf8)[...], Array(text.utf8)[...], if: condition)
   }
 
-  /// The same, false when the condition did not hold.
-  func swap(
+  /// Writes a key if its modification revision matches, and returns whether it did.
+  func compareAndSet(
     _ key: String, _ text: String, if revision: Revision
   ) async throws(ClientError) -> Bool {
     do throws(ClientError) {
@@ -41,7 +41,7 @@ extension KeyValue {
 }
 
 extension HistoryValue {
-  /// The number that `text` spells; null for none.
+  /// Parses `text` as an integer, or produces null.
   init(number text: String?) {
     self = text.flatMap { Int64($0) }.map { .integer($0) } ?? .null
   }

@@ -5,108 +5,112 @@ internal import KeyValueClient
 internal import Properties
 internal import Synchronization
 
-/// Keys with leases that are renewed for a while and then left alone. They must live their whole
-/// time after the last renewal was sent, and hardly longer.
+/// Attaches keys to leases, renews them a few times and lets them expire. A key must survive the
+/// full TTL after the last renewal was sent, and expire soon after.
 final class LeaseWorkload: Workload {
-  /// The history has only what was put; how long it lived is judged here.
-  let property = Property.set
-  private let ring = KeyRing("e", width: 1, lifetime: 1_000_000)
-  private let found = Mutex<[String]>([])
+  /// The history records only the puts. This class checks the expiry times itself.
+  let property = ConsistencyProperty.set
+  private let keySet = RotatingKeySet("e", width: 1, lifetime: 1_000_000)
+  private let violations = Mutex<[String]>([])
 
-  var complaints: [String] { found.withLock { $0 } }
+  var problems: [String] { violations.withLock { $0 } }
 
-  func finalReads() -> [@Sendable (LiveClient) async -> Bool] { [] }
+  func finalReads() -> [@Sendable (WorkloadClient) async -> Bool] { [] }
 
-  func act(_ client: LiveClient, _ dice: inout Dice) async -> Bool {
-    let value = ring.nextValue()
-    let time = Duration.milliseconds(1000 + dice.below(1500))
-    let renewals = Int(dice.below(4))
-    var life = Life(key: "e/\(value)", time: time, sent: .now, answered: .now)
+  func performOperation(_ client: WorkloadClient, _ random: inout SeededRandom) async -> Bool {
+    let value = keySet.nextValue()
+    let timeToLive = Duration.milliseconds(1000 + random.below(1500))
+    let renewals = Int(random.below(4))
+    var timing = LeaseTiming(key: "e/\(value)", timeToLive: timeToLive, sent: .now, responded: .now)
     var lease: LeaseID?
     let isPut = await client.record("add", key: .text("e"), .integer(value)) {
       () throws(ClientError) in
-      let id = try await client.store.grantLease(time).id
-      life.answered = .now
+      let id = try await client.store.grantLease(timeToLive).id
+      timing.responded = .now
       do throws(ClientError) {
-        try await client.store.put(life.key, "x", lease: id, ifUnknown: .sendAgain)
+        try await client.store.put(timing.key, "x", lease: id, ifUnknown: .sendAgain)
         lease = id
       } catch {
-        // It took longer than the lease lives.
+        // The put may have taken longer than the lease's TTL.
         guard error.code == .leaseNotFound else { throw error }
-        judge(life, endedBy: .now)
+        checkNotEarly(timing, endedBy: .now)
         return .contended
       }
       return .ok(nil)
     }
     guard let lease else { return isPut }
     for _ in 0..<renewals {
-      try? await Task.sleep(for: time / 2)
-      guard await renew(lease, &life, client.store) else { return isPut }
+      try? await Task.sleep(for: timeToLive / 2)
+      guard await renew(lease, &timing, client.store) else { return isPut }
     }
-    await follow(life, client.store)
+    await awaitExpiry(timing, client.store)
     return isPut
   }
 
-  /// - Returns: whether it lives on.
-  private func renew(_ lease: LeaseID, _ life: inout Life, _ store: KeyValueClient) async -> Bool {
+  /// - Returns: False if the lease has expired.
+  private func renew(_ lease: LeaseID, _ timing: inout LeaseTiming, _ store: KeyValueClient) async
+    -> Bool
+  {
     let sent = ContinuousClock.now
     do throws(ClientError) {
       try await store.renewLease(lease)
-      (life.sent, life.answered) = (sent, .now)
+      (timing.sent, timing.responded) = (sent, .now)
       return true
     } catch {
       if error.code != .leaseNotFound {
-        // It may have been renewed all the same.
-        life.answered = .now
+        // The renewal may have been applied despite the error.
+        timing.responded = .now
         return true
       }
-      judge(life, endedBy: .now)
+      checkNotEarly(timing, endedBy: .now)
       return false
     }
   }
 
-  /// Looks again and again until the key has gone. What the cluster took for answers is no time of
-  /// the lease's: there may have been no leader.
-  private func follow(_ life: Life, _ store: KeyValueClient) async {
-    var trouble = Duration.zero
+  /// Polls until the key is deleted. Time spent in slow or failed requests is not counted, because
+  /// there may have been no leader.
+  private func awaitExpiry(_ timing: LeaseTiming, _ store: KeyValueClient) async {
+    var downtime = Duration.zero
     while true {
-      let asked = ContinuousClock.now
-      let lives = await isThere(life.key, store)
-      let span = ContinuousClock.now - asked
-      if lives == nil || span > .milliseconds(100) { trouble += span + Self.pause }
-      if lives == false { return judge(life, endedBy: .now) }
-      let late = asked - life.answered - life.time - trouble
-      if lives == true, late > Self.lateness {
-        return accuse("\(life.key) lives \(late) too long")
+      let requestTime = ContinuousClock.now
+      let isPresent = await exists(timing.key, store)
+      let span = ContinuousClock.now - requestTime
+      if isPresent == nil || span > .milliseconds(100) { downtime += span + Self.pause }
+      if isPresent == false { return checkNotEarly(timing, endedBy: .now) }
+      let late = requestTime - timing.responded - timing.timeToLive - downtime
+      if isPresent == true, late > Self.expiryTolerance {
+        return recordViolation("\(timing.key) lives \(late) too long")
       }
-      // A door that stays shut tells nothing.
-      guard trouble < .seconds(60) else { return }
+      // Give up if the endpoint stays unavailable.
+      guard downtime < .seconds(60) else { return }
       try? await Task.sleep(for: Self.pause)
     }
   }
 
-  /// Nil: nobody answers.
-  private func isThere(_ key: String, _ store: KeyValueClient) async -> Bool? {
+  /// Returns nil if the request fails.
+  private func exists(_ key: String, _ store: KeyValueClient) async -> Bool? {
     do throws(ClientError) { return try await store.text(key) != nil } catch { return nil }
   }
 
   private static let pause = Duration.milliseconds(50)
-  /// A second is promised; another one is for a machine that is busy with the faults.
-  private static let lateness = Duration.seconds(2)
+  /// Expiry is guaranteed within one second. Another second allows for a busy test machine.
+  private static let expiryTolerance = Duration.seconds(2)
 
-  private func judge(_ life: Life, endedBy end: ContinuousClock.Instant) {
-    let left = life.sent + life.time - end
-    if left > .zero { accuse("\(life.key) ended \(left) early") }
+  private func checkNotEarly(_ timing: LeaseTiming, endedBy end: ContinuousClock.Instant) {
+    let remaining = timing.sent + timing.timeToLive - end
+    if remaining > .zero { recordViolation("\(timing.key) ended \(remaining) early") }
   }
 
-  private func accuse(_ what: String) { found.withLock { if $0.count < 16 { $0.append(what) } } }
+  private func recordViolation(_ message: String) {
+    violations.withLock { if $0.count < 16 { $0.append(message) } }
+  }
 
-  private struct Life {
+  private struct LeaseTiming {
     let key: String
-    let time: Duration
-    /// The last renewal that was acknowledged.
+    let timeToLive: Duration
+    /// When the last acknowledged renewal was sent.
     var sent: ContinuousClock.Instant
-    /// The answer to the last one that may have counted.
-    var answered: ContinuousClock.Instant
+    /// When the last renewal that may have been applied completed.
+    var responded: ContinuousClock.Instant
   }
 }

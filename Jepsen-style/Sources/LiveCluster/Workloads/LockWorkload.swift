@@ -5,15 +5,15 @@ internal import Histories
 internal import KeyValueClient
 internal import Properties
 
-/// Adds to numbers by reading and writing them under a lock, on no other condition: two holders at
-/// a time, or one who writes after its time, lose an increment.
+/// Increments counters with a read and a write protected only by a lock. Two simultaneous holders,
+/// or a write after the lock expired, would lose an increment.
 struct LockWorkload: Workload {
-  let property = Property.counter
+  let property = ConsistencyProperty.counter
   private static let keys = (0..<3).map { "n/\($0)" }
 
-  func act(_ client: LiveClient, _ dice: inout Dice) async -> Bool {
-    let key = Self.keys.pick(&dice)
-    guard dice.chance(2, in: 3) else { return await RegisterWorkload.read(key, client) }
+  func performOperation(_ client: WorkloadClient, _ random: inout SeededRandom) async -> Bool {
+    let key = Self.keys.pick(&random)
+    guard random.chance(2, in: 3) else { return await RegisterWorkload.read(key, client) }
     return await client.record("add", key: .text(key), .integer(1)) { () throws(ClientError) in
       guard let lock = try await Self.lock(key, client) else { return .contended }
       do throws(ClientError) {
@@ -29,13 +29,14 @@ struct LockWorkload: Workload {
     }
   }
 
-  func finalReads() -> [@Sendable (LiveClient) async -> Bool] {
+  func finalReads() -> [@Sendable (WorkloadClient) async -> Bool] {
     Self.keys.map { key in { await RegisterWorkload.read(key, $0) } }
   }
 
-  /// Nil: others have it. Nothing is added before it is had, whatever became of the request.
+  /// Returns nil if another client holds the lock. Errors count as not applied, because the
+  /// increment has not started yet.
   private static func lock(
-    _ key: String, _ client: LiveClient
+    _ key: String, _ client: WorkloadClient
   ) async throws(ClientError) -> HeldLock? {
     do throws(ClientError) {
       return try await client.store.lock(

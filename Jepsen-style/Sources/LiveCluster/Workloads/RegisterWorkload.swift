@@ -6,13 +6,13 @@ internal import Properties
 
 /// Writes and reads of single keys.
 struct RegisterWorkload: Workload {
-  let property = Property.register
-  private let ring = KeyRing("r", width: 5, lifetime: 1500)
+  let property = ConsistencyProperty.register
+  private let keySet = RotatingKeySet("r", width: 5, lifetime: 1500)
 
-  func act(_ client: LiveClient, _ dice: inout Dice) async -> Bool {
-    let key = ring.keys().pick(&dice)
-    guard dice.chance(2, in: 5) else { return await Self.read(key, client) }
-    let value = ring.nextValue()
+  func performOperation(_ client: WorkloadClient, _ random: inout SeededRandom) async -> Bool {
+    let key = keySet.keys().pick(&random)
+    guard random.chance(2, in: 5) else { return await Self.read(key, client) }
+    let value = keySet.nextValue()
     return await client.record("write", key: .text(key), .integer(value)) {
       () throws(ClientError) in
       try await client.store.write(key, "\(value)")
@@ -20,11 +20,11 @@ struct RegisterWorkload: Workload {
     }
   }
 
-  func finalReads() -> [@Sendable (LiveClient) async -> Bool] {
-    ring.groups.flatMap { $0 }.map { key in { await Self.read(key, $0) } }
+  func finalReads() -> [@Sendable (WorkloadClient) async -> Bool] {
+    keySet.groups.flatMap { $0 }.map { key in { await Self.read(key, $0) } }
   }
 
-  static func read(_ key: String, _ client: LiveClient) async -> Bool {
+  static func read(_ key: String, _ client: WorkloadClient) async -> Bool {
     await client.record("read", key: .text(key)) { () throws(ClientError) in
       .ok(HistoryValue(number: try await client.store.text(key)))
     }

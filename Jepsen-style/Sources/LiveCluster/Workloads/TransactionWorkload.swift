@@ -8,60 +8,61 @@ internal import Synchronization
 
 /// Transactions of reads, writes and conditions over several keys.
 final class TransactionWorkload: Workload {
-  /// One part, as the history and the product write it.
-  enum Part {
+  /// A read, write or comparison within a transaction.
+  enum KeyOperation {
     case read(String)
     case write(String, Int64)
     case equal(String, Int64)
   }
 
-  let property = Property.transactions
-  private let ring = KeyRing("t", width: 4, lifetime: 400)
-  /// What somebody read last: conditions that hold now and then.
+  let property = ConsistencyProperty.transactions
+  private let keySet = RotatingKeySet("t", width: 4, lifetime: 400)
+  /// The last value read for each key, used to build comparisons that sometimes succeed.
   private let seen = Mutex<[String: Int64]>([:])
 
-  func act(_ client: LiveClient, _ dice: inout Dice) async -> Bool {
-    let keys = ring.keys().shuffled(&dice).prefix(2 + Int(dice.below(2)))
-    var parts: [Part] = []
-    if dice.chance(1, in: 4), let value = seen.withLock({ $0[keys[0]] }) {
-      parts.append(.equal(keys[0], value))
+  func performOperation(_ client: WorkloadClient, _ random: inout SeededRandom) async -> Bool {
+    let keys = keySet.keys().shuffled(&random).prefix(2 + Int(random.below(2)))
+    var operations: [KeyOperation] = []
+    if random.chance(1, in: 4), let value = seen.withLock({ $0[keys[0]] }) {
+      operations.append(.equal(keys[0], value))
     }
     for key in keys {
-      parts.append(dice.chance(1, in: 2) ? .read(key) : .write(key, ring.nextValue()))
+      operations.append(random.chance(1, in: 2) ? .read(key) : .write(key, keySet.nextValue()))
     }
-    return await run(parts, client)
+    return await run(operations, client)
   }
 
-  func finalReads() -> [@Sendable (LiveClient) async -> Bool] {
-    ring.groups.map { group in { await self.run(group.map { .read($0) }, $0) } }
+  func finalReads() -> [@Sendable (WorkloadClient) async -> Bool] {
+    keySet.groups.map { group in { await self.run(group.map { .read($0) }, $0) } }
   }
 
-  private func run(_ parts: [Part], _ client: LiveClient) async -> Bool {
-    await client.record("txn", .list(parts.map { $0.history(.null) })) { () throws(ClientError) in
-      let answer = try await client.store.transact(Self.transaction(parts))
-      guard answer.result.succeeded else { return .ok(.boolean(false)) }
-      var steps = answer.result.steps[...]
+  private func run(_ operations: [KeyOperation], _ client: WorkloadClient) async -> Bool {
+    await client.record("txn", .list(operations.map { $0.history(.null) })) {
+      () throws(ClientError) in
+      let response = try await client.store.transact(Self.transaction(operations))
+      guard response.result.succeeded else { return .ok(.boolean(false)) }
+      var steps = response.result.steps[...]
       var result: [HistoryValue] = []
-      for part in parts {
+      for operation in operations {
         var value = HistoryValue.null
-        // A condition is no step.
-        if case .equal = part {
+        // A comparison has no entry in the step results.
+        if case .equal = operation {
         } else if case .range(let found)? = steps.popFirst() {
           value = HistoryValue(number: found.items.first?.text)
         }
-        if case .read(let key) = part, let number = value.integer {
+        if case .read(let key) = operation, let number = value.integer {
           seen.withLock { $0[key] = number }
         }
-        result.append(part.history(value))
+        result.append(operation.history(value))
       }
       return .ok(.list(result))
     }
   }
 
-  private static func transaction(_ parts: [Part]) -> Transaction {
+  private static func transaction(_ operations: [KeyOperation]) -> Transaction {
     var transaction = Transaction(compare: [], success: [], failure: [])
-    for part in parts {
-      switch part {
+    for operation in operations {
+      switch operation {
       case .read(let key):
         transaction.success.append(.range(RangeQuery(range: .key(Array(key.utf8)[...]))))
       case .write(let key, let value):
@@ -78,8 +79,8 @@ final class TransactionWorkload: Workload {
   }
 }
 
-extension TransactionWorkload.Part {
-  /// `[name key value]`; `read` stands for what came back.
+extension TransactionWorkload.KeyOperation {
+  /// Returns the history form `[name key value]`. `read` is the value that was read.
   fileprivate func history(_ read: HistoryValue) -> HistoryValue {
     switch self {
     case .read(let key): .list([.text("r"), .text(key), read])

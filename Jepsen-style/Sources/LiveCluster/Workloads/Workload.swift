@@ -1,26 +1,26 @@
 internal import Determinism
 internal import Properties
 
-/// What clients do, and what must be true of the history.
+/// The operations that clients perform and the property that their history must satisfy.
 protocol Workload: Sendable {
-  var property: Property { get }
-  /// One operation, recorded.
-  func act(_ client: LiveClient, _ dice: inout Dice) async -> Bool
-  /// Reads that show what the run left, each recorded.
-  func finalReads() -> [@Sendable (LiveClient) async -> Bool]
-  /// What the clients saw that no history tells.
-  var complaints: [String] { get }
+  var property: ConsistencyProperty { get }
+  /// Performs and records one operation. Returns whether it got a response.
+  func performOperation(_ client: WorkloadClient, _ random: inout SeededRandom) async -> Bool
+  /// Returns the reads that record the final state.
+  func finalReads() -> [@Sendable (WorkloadClient) async -> Bool]
+  /// Violations that the history cannot express.
+  var problems: [String] { get }
 }
 
 extension Workload {
-  var complaints: [String] { [] }
+  var problems: [String] { [] }
 }
 
 /// The workloads by name.
 package enum WorkloadKind: String, CaseIterable, Sendable {
   case register, cas, txn, append, counter, watch, lock, lease
 
-  /// Whether it needs what the first release's clusters do not know.
+  /// Whether the workload needs features above the first feature level.
   var needsNewestLevel: Bool {
     switch self {
     case .register, .cas, .txn, .append, .counter, .watch: false

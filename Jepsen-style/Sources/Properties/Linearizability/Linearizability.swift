@@ -2,16 +2,15 @@ public import Histories
 
 /// The checker of linearizability for any sequential model.
 public enum Linearizability {
-  /// One object: what it should do, and what its clients saw. Objects are independent of each
-  /// other: a history is linearizable when each object's part of it is (Herlihy and Wing, 1990,
-  /// theorem 1).
+  /// An object's sequential model and the calls observed on it. A history is linearizable if each
+  /// object's subhistory is (Herlihy and Wing, 1990, theorem 1).
   public struct Object<Model: SequentialModel>: Sendable {
-    /// How the history names it.
+    /// The object's key in the history.
     public let key: HistoryValue?
     public let model: Model
-    /// In the order of the invocations; each names its place in `History.operations`.
+    /// The calls in invocation order, each with its index in `History.operations`.
     public let calls: [TimedCall<Model.Call>]
-    /// A state in a reader's words, for the witness.
+    /// Formats a state for counterexample reports.
     public let describe: @Sendable (Model.State) -> String
 
     public init(
@@ -25,8 +24,8 @@ public enum Linearizability {
     }
   }
 
-  /// Checks one object after the other with one budget. One that cannot be explained outweighs
-  /// others that were not decided.
+  /// Checks each object in turn with a shared budget. A violation takes precedence over undecided
+  /// objects.
   public static func check<Model: SequentialModel>(
     _ objects: [Object<Model>], of history: History, budget: LinearizabilityBudget = .standard
   ) -> LinearizabilityResult {
@@ -35,8 +34,8 @@ public enum Linearizability {
     for object in objects {
       switch search(object, budget, &steps) {
       case .linearizable: break
-      case .blocked(let blockade):
-        return .notLinearizable(witness(blockade, object, history.operations))
+      case .blocked(let counterexample):
+        return .notLinearizable(witness(counterexample, object, history.operations))
       case .tooNarrow:
         let reason = "more than \(budget.configurations) configurations at once"
         undecided = undecided ?? (object.key.map { "object \($0): \(reason)" } ?? reason)
@@ -49,7 +48,7 @@ public enum Linearizability {
   private static func search<Model: SequentialModel>(
     _ object: Object<Model>, _ budget: LinearizabilityBudget, _ steps: inout Int
   ) -> LinearizationSearch<Model>.Outcome {
-    let widest = max(budget.configurations / (2 * LinearizationSearch<Model>.roomPerWidth), 1)
+    let widest = max(budget.configurations / (2 * LinearizationSearch<Model>.capacityPerWidth), 1)
     var width = min(Self.firstWidth, widest)
     while true {
       var search = LinearizationSearch(object.model, object.calls, width: width, steps: steps)
@@ -60,19 +59,21 @@ public enum Linearizability {
     }
   }
 
-  // A history with an explanation has many, and one of them is almost always among the lightest
-  // few.
+  // A linearizable history usually has many linearizations, so a narrow search almost always finds
+  // one.
   private static let firstWidth = 4
   private static let widening = 16
 
   private static func witness<Model: SequentialModel>(
-    _ blockade: LinearizationSearch<Model>.Blockade, _ object: Object<Model>,
+    _ counterexample: LinearizationSearch<Model>.Counterexample, _ object: Object<Model>,
     _ operations: [HistoryOperation]
   ) -> LinearizabilityWitness {
     LinearizabilityWitness(
-      key: object.key, explainedEvents: blockade.event,
-      explainedOperations: blockade.orderLength, order: blockade.order.map { operations[$0] },
-      blocked: operations[blockade.operation], open: blockade.open.map { operations[$0] },
-      states: blockade.states.map(object.describe))
+      key: object.key, explainedEvents: counterexample.event,
+      explainedOperations: counterexample.orderLength,
+      order: counterexample.order.map { operations[$0] },
+      blocked: operations[counterexample.operation],
+      open: counterexample.open.map { operations[$0] },
+      states: counterexample.states.map(object.describe))
   }
 }

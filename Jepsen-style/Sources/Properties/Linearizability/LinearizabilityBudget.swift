@@ -1,8 +1,9 @@
-/// What a check may spend before it says `undecided`. One budget serves all objects of a history.
+/// The work that a check may do before it returns `undecided`. All objects of a history share one
+/// budget.
 public struct LinearizabilityBudget: Hashable, Sendable {
-  /// Calls tried against a state, and configurations compared.
+  /// The maximum number of model steps and configuration comparisons.
   public var steps: Int
-  /// Configurations held at once, some 100 bytes each.
+  /// The maximum number of configurations in memory, at about 100 bytes each.
   public var configurations: Int
 
   public init(steps: Int, configurations: Int) {
@@ -11,7 +12,7 @@ public struct LinearizabilityBudget: Hashable, Sendable {
     self.configurations = configurations
   }
 
-  /// A minute at most, and some hundreds of megabytes.
+  /// A budget of about one minute and a few hundred megabytes.
   public static let standard = LinearizabilityBudget(
     steps: 2_000_000_000, configurations: 1_000_000)
 }

@@ -1,38 +1,37 @@
 public import Histories
 
-/// What is known about a history and a sequential specification.
+/// The result of a linearizability check.
 public enum LinearizabilityResult: Sendable {
-  /// Some order of the operations that respects real time explains every answer.
+  /// Some order of the operations is consistent with real time and with every response.
   case linearizable
-  /// No order does.
+  /// No valid order of the operations exists.
   case notLinearizable(LinearizabilityWitness)
-  /// The budget did not suffice. Never to be taken for either of the others: raise the budget, or
-  /// record histories with fewer operations open at once.
+  /// The budget ran out, so the result is unknown. Raise the budget, or record histories with less
+  /// concurrency.
   case undecided(reason: String)
 }
 
-/// The smallest part of a history that no order explains.
+/// A counterexample: the shortest prefix of a history that is not linearizable.
 public struct LinearizabilityWitness: Sendable {
-  /// The object; nil when the history has only one, or when the operations name several.
+  /// The object's key. Nil if the history has only one object, or operations span several.
   public let key: HistoryValue?
-  /// How many events of the history an order does explain: all before the completion of `blocked`.
+  /// The length of the linearizable prefix: all events before the completion of `blocked`.
   public let explainedEvents: Int
-  /// How many operations took effect in the explained order.
+  /// The number of operations in the linearization of that prefix.
   public let explainedOperations: Int
-  /// The end of one such order, at most `Limits.witnessOperations` operations.
+  /// The last operations of that linearization, up to `Limits.witnessOperations`.
   public let order: [HistoryOperation]
-  /// The first operation whose completion no order reaches, given the answers that all operations
-  /// had.
+  /// The first operation that cannot be linearized, given the responses of all operations.
   public let blocked: HistoryOperation
-  /// Operations open at that time, which were free to take effect before it; it is blocked
-  /// whichever of them did. At most `Limits.witnessOperations`, the latest.
+  /// The operations concurrent with `blocked`, none of which can make it valid. Limited to the
+  /// latest `Limits.witnessOperations`.
   public let open: [HistoryOperation]
   /// The states in which the object could be, at most `Limits.witnessStates`.
   public let states: [String]
 }
 
 extension LinearizabilityWitness: CustomStringConvertible {
-  /// Several lines for a person: what was possible, and what came back.
+  /// A human-readable, multi-line report of the possible states and the conflicting response.
   public var description: String {
     var lines = ["no order explains: \(blocked) [events \(blocked.span)]"]
     if let key { lines.append("  object: \(key)") }

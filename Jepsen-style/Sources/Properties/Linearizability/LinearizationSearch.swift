@@ -1,33 +1,29 @@
-/// Decides whether calls on one object can be put in an order that respects real time.
+/// Searches for a linearization of the calls on one object.
 ///
-/// Just-in-time linearization (Lowe, "Testing for linearizability", 2017, after Wing and Gong,
-/// 1993): the events are taken in order, and the search keeps all configurations the object may be
-/// in. Nothing takes effect before it must: only when a call completes is each configuration
-/// without it extended by sequences of open calls that end with it. When none remains, the events
-/// before are the longest prefix that an order explains.
+/// Uses just-in-time linearization (Lowe, "Testing for linearizability", 2017, after Wing and Gong,
+/// 1993). Events are processed in order, keeping all possible configurations. When a call
+/// completes, each configuration that lacks it is extended by sequences of open calls that end with
+/// it. If none remains, the preceding events are the longest linearizable prefix.
 ///
-/// Three reductions keep the set small without changing the verdict:
-/// - A read takes effect as soon as its value is there: it changes nothing and is owed one thing
-///   less.
-/// - Equal calls of unknown outcome are used in the order of their invocation.
-/// - A configuration is dropped where another has the same state and less burden
-///   (`Configuration.burden`).
+/// Three reductions keep the set small without changing the result:
+/// - A read is linearized as soon as the state matches, since it has no side effects.
+/// - Equal calls with unknown outcomes are used in invocation order.
+/// - Dominated configurations are dropped (`SearchConfiguration.constraints`).
 ///
-/// A search of limited width leaves out configurations: what it finds linearizable is, what it does
-/// not find is unknown, and is searched again with more width. Histories that can be explained
-/// rarely need any.
+/// A width limit prunes configurations. Success is still conclusive, but a failure must be retried
+/// with a greater width. Linearizable histories rarely need that.
 struct LinearizationSearch<Model: SequentialModel> {
-  /// How a search of one object ended; `operation` numbers are those of the calls.
+  /// The result of searching one object.
   enum Outcome {
     case linearizable
-    case blocked(Blockade)
-    /// Configurations were left out, and one of them may be the one that goes on.
+    case blocked(Counterexample)
+    /// The search failed after pruning configurations, so the result is inconclusive.
     case tooNarrow
     case outOfSteps
   }
 
-  /// Where the search could not go on.
-  struct Blockade {
+  /// The operation that could not be linearized, and the search state at that point.
+  struct Counterexample {
     let operation: Int
     let event: Int
     let order: [Int]
@@ -36,8 +32,8 @@ struct LinearizationSearch<Model: SequentialModel> {
     let states: [Model.State]
   }
 
-  private typealias Config = Configuration<Model.State>
-  private typealias Configs = ConfigurationSet<Model.State>
+  private typealias Config = SearchConfiguration<Model.State>
+  private typealias Configs = SearchConfigurationSet<Model.State>
 
   private struct OpenCall {
     let call: Model.Call
@@ -53,23 +49,22 @@ struct LinearizationSearch<Model: SequentialModel> {
   private var frontier: [Config]
   private var openReads: [OpenCall] = []
   private var openWrites: [OpenCall] = []
-  // Equal calls of unknown outcome stand together, in the order of their invocations.
+  // Calls with unknown outcomes, grouped by equality and in invocation order.
   private var unknowns: [[OpenCall]] = []
-  private var unknownPlaces: [Model.Call: Int] = [:]
+  private var unknownGroupIndexes: [Model.Call: Int] = [:]
   private var freeSlots: [Int] = []
   private var slotCount = 0
 
-  /// Calls that may still be tried and burdens that may still be compared.
+  /// The remaining budget of model steps and dominance comparisons.
   private(set) var steps: Int
 
-  /// Configurations that may be in work for each that is kept: visited and reached, this many of
-  /// either.
-  static var roomPerWidth: Int { 4 }
+  /// The capacity of the visited and reached sets, as a multiple of the width.
+  static var capacityPerWidth: Int { 4 }
 
   /// - Parameters:
-  ///   - calls: in the order of their invocations.
-  ///   - width: configurations kept from one completion to the next: those with least burden.
-  ///   - steps: how much work may be done.
+  ///   - calls: The calls in invocation order.
+  ///   - width: How many of the least constrained configurations to keep between completions.
+  ///   - steps: The work budget.
   init(_ model: Model, _ calls: [TimedCall<Model.Call>], width: Int, steps: Int) {
     self.model = model
     self.calls = calls
@@ -79,7 +74,7 @@ struct LinearizationSearch<Model: SequentialModel> {
   }
 
   mutating func run() -> Outcome {
-    // Completions in the order of events, each finding its call.
+    // The indexes of completed calls, in completion order.
     let completions = calls.indices.filter { calls[$0].completed != nil }
       .sorted { (calls[$0].completed ?? 0) < (calls[$1].completed ?? 0) }
     var next = 0
@@ -93,7 +88,7 @@ struct LinearizationSearch<Model: SequentialModel> {
       let passed = complete(calls[index].operation, isRead: isRead)
       guard steps > 0 else { return .outOfSteps }
       guard passed else {
-        return isComplete ? .blocked(blockade(at: event, calls[index].operation)) : .tooNarrow
+        return isComplete ? .blocked(counterexample(at: event, calls[index].operation)) : .tooNarrow
       }
       collectTrail()
     }
@@ -104,13 +99,13 @@ struct LinearizationSearch<Model: SequentialModel> {
 
   private mutating func open(_ call: TimedCall<Model.Call>) {
     guard call.completed != nil else {
-      // Without effect and without answer: it constrains nothing.
+      // A read with an unknown outcome constrains nothing.
       guard !model.isReadOnly(call.call) else { return }
       let unknown = OpenCall(call: call.call, slot: takeSlot(), operation: call.operation)
-      if let place = unknownPlaces[call.call] {
-        unknowns[place].append(unknown)
+      if let position = unknownGroupIndexes[call.call] {
+        unknowns[position].append(unknown)
       } else {
-        unknownPlaces[call.call] = unknowns.count
+        unknownGroupIndexes[call.call] = unknowns.count
         unknowns.append([unknown])
       }
       return
@@ -123,7 +118,7 @@ struct LinearizationSearch<Model: SequentialModel> {
     openReads.append(opened)
     for index in frontier.indices {
       var config = frontier[index]
-      config.burden.insert(opened.slot)
+      config.constraints.insert(opened.slot)
       let waiting = config
       satisfyReads(of: &config)
       config.trail = record(nil, from: waiting, to: config)
@@ -139,36 +134,37 @@ struct LinearizationSearch<Model: SequentialModel> {
 
   // MARK: Completing
 
-  // Brings every configuration past the completion of `operation`; false when none passes.
+  // Advances every configuration past the completion of `operation`. Returns false if none
+  // survives.
   private mutating func complete(_ operation: Int, isRead: Bool) -> Bool {
     let list = isRead ? openReads : openWrites
-    guard let place = list.firstIndex(where: { $0.operation == operation }) else {
+    guard let position = list.firstIndex(where: { $0.operation == operation }) else {
       preconditionFailure("operation \(operation) completes but is not open")
     }
-    let target = list[place]
-    let needy = frontier.filter { !hasEffect(target.slot, isRead: isRead, in: $0) }
-    if !needy.isEmpty {
+    let target = list[position]
+    let unresolved = frontier.filter { !hasEffect(target.slot, isRead: isRead, in: $0) }
+    if !unresolved.isEmpty {
       var reached = Configs()
       for config in frontier where hasEffect(target.slot, isRead: isRead, in: config) {
         reached.insert(config)
       }
-      extend(needy, until: target, isRead: isRead, into: &reached)
+      extend(unresolved, until: target, isRead: isRead, into: &reached)
       guard !reached.isEmpty else { return false }
       frontier = narrowed(reached.live)
     }
     if isRead {
-      openReads.remove(at: place)
+      openReads.remove(at: position)
     } else {
-      openWrites.remove(at: place)
-      forget(target.slot)
+      openWrites.remove(at: position)
+      clearSlot(target.slot)
     }
     freeSlots.append(target.slot)
     return true
   }
 
-  // Once a call has completed in all configurations, its bit says nothing; some may be superfluous
-  // now.
-  private mutating func forget(_ slot: Int) {
+  // A completed call's bit is set in every configuration, so clear it and drop any that become
+  // dominated.
+  private mutating func clearSlot(_ slot: Int) {
     guard frontier.count > 1 else {
       for index in frontier.indices { frontier[index].done.remove(slot) }
       return
@@ -181,41 +177,41 @@ struct LinearizationSearch<Model: SequentialModel> {
     frontier = kept.live
   }
 
-  // The configurations with the least burden: they have most ways to go on.
+  // Keeps the least constrained configurations, which have the most continuations.
   private mutating func narrowed(_ configs: [Config]) -> [Config] {
     guard configs.count > width else { return configs }
     isComplete = false
-    let burdens = configs.map(\.burden.count)
-    // The place breaks ties: sorting must not depend on the algorithm.
-    let order = configs.indices.sorted { (burdens[$0], $0) < (burdens[$1], $1) }
+    let constraintCounts = configs.map(\.constraints.count)
+    // Break ties by index, so that the order does not depend on the sort algorithm.
+    let order = configs.indices.sorted { (constraintCounts[$0], $0) < (constraintCounts[$1], $1) }
     return order.prefix(width).map { configs[$0] }
   }
 
   private func hasEffect(_ slot: Int, isRead: Bool, in config: Config) -> Bool {
-    isRead ? !config.burden.contains(slot) : config.done.contains(slot)
+    isRead ? !config.constraints.contains(slot) : config.done.contains(slot)
   }
 
-  // All sequences of open calls from `seeds` that end as soon as `target` took effect.
+  // Extends `seeds` by every sequence of open calls that ends when `target` takes effect.
   private mutating func extend(
     _ seeds: [Config], until target: OpenCall, isRead: Bool, into reached: inout Configs
   ) {
     var visited = Configs()
     for seed in seeds { visited.insert(seed) }
-    let room = Self.roomPerWidth * width
+    let capacity = Self.capacityPerWidth * width
     var next = 0
-    while next < visited.arrived.count, steps > 0 {
+    while next < visited.inserted.count, steps > 0 {
       defer { next += 1 }
       guard visited.isLive(next) else { continue }
-      let config = visited.arrived[next]
+      let config = visited.inserted[next]
       let compared = visited.comparisons + reached.comparisons
       for (successor, open) in successors(of: config, first: isRead ? nil : target) {
-        let isThere = hasEffect(target.slot, isRead: isRead, in: successor)
-        guard (isThere ? reached.arrived.count : visited.arrived.count) < room else {
+        let reachesTarget = hasEffect(target.slot, isRead: isRead, in: successor)
+        guard (reachesTarget ? reached.inserted.count : visited.inserted.count) < capacity else {
           isComplete = false
-          if isThere { return }
+          if reachesTarget { return }
           continue
         }
-        if isThere {
+        if reachesTarget {
           reached.insert(successor) { record(open.operation, from: config, to: successor) }
         } else {
           visited.insert(successor) { record(open.operation, from: config, to: successor) }
@@ -225,45 +221,45 @@ struct LinearizationSearch<Model: SequentialModel> {
     }
   }
 
-  // The target goes first: what it reaches at once makes detours superfluous.
+  // Try the target first, because its direct successor dominates longer sequences.
   private mutating func successors(
     of config: Config, first target: OpenCall?
   ) -> [(Config, OpenCall)] {
     var successors: [(Config, OpenCall)] = []
-    if let target { take(target, isUnknown: false, in: config, &successors) }
+    if let target { addSuccessor(target, isUnknown: false, in: config, &successors) }
     for open in openWrites where open.slot != target?.slot && !config.done.contains(open.slot) {
-      take(open, isUnknown: false, in: config, &successors)
+      addSuccessor(open, isUnknown: false, in: config, &successors)
     }
     for equal in unknowns {
       if let open = firstUnused(of: equal, in: config) {
-        take(open, isUnknown: true, in: config, &successors)
+        addSuccessor(open, isUnknown: true, in: config, &successors)
       }
     }
     return successors
   }
 
-  // Used ones come before unused ones.
+  // Binary search works because used calls precede unused ones.
   private func firstUnused(of equal: [OpenCall], in config: Config) -> OpenCall? {
     var low = 0
     var high = equal.count
     while low < high {
       let middle = (low + high) / 2
-      if config.burden.contains(equal[middle].slot) { low = middle + 1 } else { high = middle }
+      if config.constraints.contains(equal[middle].slot) { low = middle + 1 } else { high = middle }
     }
     return low < equal.count ? equal[low] : nil
   }
 
-  private mutating func take(
+  private mutating func addSuccessor(
     _ open: OpenCall, isUnknown: Bool, in config: Config, _ successors: inout [(Config, OpenCall)]
   ) {
     steps -= 1
     guard let state = model.apply(open.call, to: config.state) else { return }
-    // An unknown call that changes nothing is a burden for nothing.
+    // An unknown-outcome call that leaves the state unchanged would only add a constraint.
     guard !(isUnknown && state == config.state) else { return }
     var successor = config
     successor.state = state
     if isUnknown {
-      successor.burden.insert(open.slot)
+      successor.constraints.insert(open.slot)
     } else {
       successor.done.insert(open.slot)
     }
@@ -272,25 +268,25 @@ struct LinearizationSearch<Model: SequentialModel> {
   }
 
   private func satisfyReads(of config: inout Config) {
-    for read in openReads where config.burden.contains(read.slot) {
-      if model.apply(read.call, to: config.state) != nil { config.burden.remove(read.slot) }
+    for read in openReads where config.constraints.contains(read.slot) {
+      if model.apply(read.call, to: config.state) != nil { config.constraints.remove(read.slot) }
     }
   }
 
-  // Writes down what took effect: the operation, if any, and the reads that it satisfied.
+  // Appends the operation, if any, and the reads that it satisfied to the trail.
   private mutating func record(_ operation: Int?, from config: Config, to next: Config) -> Int32 {
     var node = config.trail
     if let operation { node = trail.append(operation, after: node) }
     for read in openReads
-    where config.burden.contains(read.slot) && !next.burden.contains(read.slot) {
+    where config.constraints.contains(read.slot) && !next.constraints.contains(read.slot) {
       node = trail.append(read.operation, after: node)
     }
     return node
   }
 
-  // MARK: Witness and memory
+  // MARK: Counterexamples and garbage collection
 
-  private func blockade(at event: Int, _ operation: Int) -> Blockade {
+  private func counterexample(at event: Int, _ operation: Int) -> Counterexample {
     var states: [Model.State] = []
     for config in frontier where !states.contains(config.state) {
       guard states.count < Limits.witnessStates else { break }
@@ -298,7 +294,7 @@ struct LinearizationSearch<Model: SequentialModel> {
     }
     let node = frontier.first?.trail ?? LinearizationTrail.start
     let open = openReads + openWrites + unknowns.flatMap { $0 }
-    return Blockade(
+    return Counterexample(
       operation: operation, event: event,
       order: trail.order(to: node, limit: Limits.witnessOperations),
       orderLength: trail.length(to: node),

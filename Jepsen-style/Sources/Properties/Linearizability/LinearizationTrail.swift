@@ -1,19 +1,19 @@
-/// The orders in which operations took effect, for all configurations at once: a tree whose nodes
-/// point to the operation before. Only a witness needs it.
+/// The linearization orders of all configurations, stored as a tree with parent pointers. Only used
+/// to report counterexamples.
 struct LinearizationTrail: Sendable {
-  /// Where every order begins.
+  /// The root of the tree, which represents the empty order.
   static let start: Int32 = -1
 
-  private var before: [Int32] = []
+  private var parents: [Int32] = []
   private var operations: [Int32] = []
   private var sizeAfterCollection = 1 << 16
 
-  var count: Int { before.count }
+  var count: Int { parents.count }
 
   mutating func append(_ operation: Int, after node: Int32) -> Int32 {
-    before.append(node)
+    parents.append(node)
     operations.append(Int32(operation))
-    return Int32(before.count - 1)
+    return Int32(parents.count - 1)
   }
 
   /// The last `limit` operations up to `node`, in the order in which they took effect.
@@ -22,7 +22,7 @@ struct LinearizationTrail: Sendable {
     var node = node
     while node != Self.start, order.count < limit {
       order.append(Int(operations[Int(node)]))
-      node = before[Int(node)]
+      node = parents[Int(node)]
     }
     return order.reversed()
   }
@@ -33,35 +33,35 @@ struct LinearizationTrail: Sendable {
     var node = node
     while node != Self.start {
       length += 1
-      node = before[Int(node)]
+      node = parents[Int(node)]
     }
     return length
   }
 
   /// Whether the tree doubled since the last collection.
-  var isDueForCollection: Bool { before.count > 2 * sizeAfterCollection }
+  var isDueForCollection: Bool { parents.count > 2 * sizeAfterCollection }
 
-  /// Forgets the nodes that lead to none of `nodes`, and renumbers those.
+  /// Removes all nodes other than `nodes` and their ancestors, and renumbers `nodes` in place.
   mutating func collect(_ nodes: inout [Int32]) {
-    var kept = [Bool](repeating: false, count: before.count)
+    var kept = [Bool](repeating: false, count: parents.count)
     for node in nodes {
       var node = node
       while node != Self.start, !kept[Int(node)] {
         kept[Int(node)] = true
-        node = before[Int(node)]
+        node = parents[Int(node)]
       }
     }
-    // A node stands after its predecessor, so one pass renumbers all.
-    var renumbered = [Int32](repeating: Self.start, count: before.count)
+    // A node always follows its parent, so one pass is enough to renumber.
+    var renumbered = [Int32](repeating: Self.start, count: parents.count)
     var next = 0
-    for node in before.indices where kept[node] {
-      let previous = before[node]
-      before[next] = previous == Self.start ? Self.start : renumbered[Int(previous)]
+    for node in parents.indices where kept[node] {
+      let previous = parents[node]
+      parents[next] = previous == Self.start ? Self.start : renumbered[Int(previous)]
       operations[next] = operations[node]
       renumbered[node] = Int32(next)
       next += 1
     }
-    before.removeSubrange(next...)
+    parents.removeSubrange(next...)
     operations.removeSubrange(next...)
     sizeAfterCollection = max(next, 1 << 16)
     for index in nodes.indices where nodes[index] != Self.start {

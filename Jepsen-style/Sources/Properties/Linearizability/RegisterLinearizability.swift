@@ -1,38 +1,38 @@
 public import Histories
 
-/// Registers, one for each key: `read`, `write v`, `cas [old new]`, each unset (null) at the
-/// beginning.
+/// Checks linearizability of one register per key, initially null, with `read`, `write v` and `cas
+/// [old new]`.
 ///
-/// A `cas` that is `ok` with the result `false` compared and found another value, which is an
-/// observation; one that failed did not happen and observed nothing.
+/// An `ok` `cas` with the result `false` observed a different value. A failed `cas` did not run and
+/// observed nothing.
 public enum RegisterLinearizability {
   public static let functions = ["read", "write", "cas"]
 
   public static func check(
     _ history: History, budget: LinearizabilityBudget = .standard
   ) throws(PropertyError) -> LinearizabilityResult {
-    var places: [HistoryValue?: Int] = [:]
+    var positions: [HistoryValue?: Int] = [:]
     var parts: [(key: HistoryValue?, calls: [TimedCall<RegisterModel.Call>])] = []
-    var numbers = ValueNumbers()
+    var numbers = ValueInterner()
     for (index, operation) in history.operations.enumerated() {
       guard let call = try call(of: operation, &numbers) else { continue }
-      let place = places[operation.key] ?? parts.count
-      if place == parts.count {
-        places[operation.key] = place
+      let position = positions[operation.key] ?? parts.count
+      if position == parts.count {
+        positions[operation.key] = position
         parts.append((operation.key, []))
       }
-      parts[place].calls.append(
+      parts[position].calls.append(
         TimedCall(
           call, invoked: operation.invoked, completed: operation.completed, operation: index))
     }
     let values = numbers.values
-    let model = RegisterModel(initial: ValueNumbers.null)
+    let model = RegisterModel(initial: ValueInterner.null)
     let objects = parts.map { part in
-      let reduction = RegisterReduction(part.calls, initial: model.initial)
+      let reduction = RegisterHistorySimplifier(part.calls, initial: model.initial)
       return Linearizability.Object(
         key: part.key, model: model, calls: reduction.applied(to: part.calls)
       ) { value in
-        value == RegisterReduction.unnamed
+        value == RegisterHistorySimplifier.unobserved
           ? "a value that nobody asked for" : "\(values[Int(value)])"
       }
     }
@@ -40,7 +40,7 @@ public enum RegisterLinearizability {
   }
 
   private static func call(
-    of operation: HistoryOperation, _ numbers: inout ValueNumbers
+    of operation: HistoryOperation, _ numbers: inout ValueInterner
   ) throws(PropertyError) -> RegisterModel.Call? {
     switch (operation.function, operation.outcome) {
     case ("read", .ok): return .read(numbers.number(of: operation.result))

@@ -1,13 +1,12 @@
-/// One register that can be read, written, and set on condition of its value. Values are numbers
-/// that stand for those of a history.
+/// The sequential model of a compare-and-set register. Values are interned as integers.
 public struct RegisterModel: SequentialModel {
   public enum Call: Hashable, Sendable {
-    /// The value that came back.
+    /// A read that returned this value.
     case read(Int32)
     case write(Int32)
-    /// It found `old` and wrote `new`.
+    /// A compare-and-set that found `old` and wrote `new`.
     case compareAndSet(old: Int32, new: Int32)
-    /// A compare-and-set that found another value and said so.
+    /// A compare-and-set that reported that the register did not hold this value.
     case mismatch(Int32)
   }
 

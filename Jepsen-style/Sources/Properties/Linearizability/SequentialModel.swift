@@ -1,33 +1,32 @@
-/// What an object does when one client at a time uses it: the specification a history is held
-/// against.
+/// The sequential specification of an object, against which a history is checked.
 ///
-/// A call carries what was asked and what came back, so that a model needs no opinion about
-/// answers: it says which state follows, or that this answer cannot come in this state.
+/// A call includes both request and response. The model returns the next state, or reports that the
+/// response is impossible.
 public protocol SequentialModel: Sendable {
   /// Equal states must behave alike from then on. Compared and hashed often: keep it small.
   associatedtype State: Hashable & Sendable
-  /// Calls that are equal may stand for each other.
+  /// A request with its response. Equal calls must be interchangeable.
   associatedtype Call: Hashable & Sendable
 
-  /// Before any operation.
+  /// The state before any operation.
   var initial: State { get }
 
-  /// The state after `call`; nil when what came back cannot come in `state`.
+  /// Returns the state after `call`, or nil if its response is impossible in `state`.
   func apply(_ call: Call, to state: State) -> State?
 
-  /// Whether the call leaves every state as it is. Such calls are ordered as early as they fit.
+  /// Whether the call never changes the state. Such calls are linearized as early as possible.
   func isReadOnly(_ call: Call) -> Bool
 }
 
-/// A call with its place in time.
+/// A call with the positions of its invocation and completion.
 public struct TimedCall<Call: Hashable & Sendable>: Hashable, Sendable {
   public let call: Call
   /// Position of the invocation in the history.
   public let invoked: Int
-  /// Position of the completion; nil when the outcome is unknown: it may take effect after
-  /// anything, or not at all.
+  /// The position of the completion. Nil if the outcome is unknown: the call may take effect at any
+  /// later time, or never.
   public let completed: Int?
-  /// Which operation this is, for the one who asks: its place in `History.operations`.
+  /// The operation's index in `History.operations`.
   public let operation: Int
 
   public init(_ call: Call, invoked: Int, completed: Int?, operation: Int) {

@@ -1,13 +1,11 @@
 public import Histories
 
-/// Transactions over several registers: function `txn`, whose value lists micro-operations `[r key
-/// value]`, `[w key value]`, `[eq key value]` (a condition) and `[cas key [old new]]`. Strict
-/// serializability of the transactions is linearizability of the one object that all keys together
-/// are.
+/// Checks strict serializability of multi-register transactions, as linearizability of one object
+/// containing all keys. A `txn` lists the micro-operations `[r key value]`, `[w key value]`, `[eq
+/// key value]` (a condition) and `[cas key [old new]]`.
 ///
-/// A transaction that is `ok` with the result `false` found that one of its conditions did not
-/// hold, and did nothing. Keys that no transaction ties together, directly or through others, are
-/// checked apart.
+/// An `ok` transaction with the result `false` failed a condition and had no effect. Groups of keys
+/// that no transaction connects are checked separately.
 public enum TransactionLinearizability {
   public static let functions = ["txn"]
   /// The names of micro-operations.
@@ -16,10 +14,10 @@ public enum TransactionLinearizability {
   public static func check(
     _ history: History, budget: LinearizabilityBudget = .standard
   ) throws(PropertyError) -> LinearizabilityResult {
-    var keys = ValueNumbers()
-    var values = ValueNumbers()
+    var keys = ValueInterner()
+    var values = ValueInterner()
     var calls: [TimedCall<TransactionModel.Call>] = []
-    var groups = DisjointGroups()
+    var groups = UnionFind()
     for (index, operation) in history.operations.enumerated() where operation.outcome != .failed {
       let call = try call(of: operation, &keys, &values)
       guard let first = call.parts.first else { continue }
@@ -33,28 +31,28 @@ public enum TransactionLinearizability {
   }
 
   private static func objects(
-    _ calls: [TimedCall<TransactionModel.Call>], _ groups: inout DisjointGroups,
+    _ calls: [TimedCall<TransactionModel.Call>], _ groups: inout UnionFind,
     keys: [HistoryValue], values: [HistoryValue]
   ) -> [Linearizability.Object<TransactionModel>] {
-    // Where a key stands within its group, and which keys each group has.
+    // Compute each group's keys, and each key's index within its group.
     var members: [[Int]] = []
-    var groupPlace: [Int: Int] = [:]
-    var place = Array(repeating: 0, count: keys.count)
+    var groupIndex: [Int: Int] = [:]
+    var position = Array(repeating: 0, count: keys.count)
     for key in keys.indices {
       let root = groups.root(of: key)
-      let group = groupPlace[root] ?? members.count
+      let group = groupIndex[root] ?? members.count
       if group == members.count {
-        groupPlace[root] = group
+        groupIndex[root] = group
         members.append([])
       }
-      place[key] = members[group].count
+      position[key] = members[group].count
       members[group].append(key)
     }
     var parts: [[TimedCall<TransactionModel.Call>]] = Array(repeating: [], count: members.count)
     for timed in calls {
-      guard let first = timed.call.parts.first, let group = groupPlace[groups.root(of: first.key)]
+      guard let first = timed.call.parts.first, let group = groupIndex[groups.root(of: first.key)]
       else { continue }
-      let local = timed.call.parts.map { $0.moved(to: place[$0.key]) }
+      let local = timed.call.parts.map { $0.moved(to: position[$0.key]) }
       parts[group].append(
         TimedCall(
           TransactionModel.Call(local, held: timed.call.held), invoked: timed.invoked,
@@ -71,18 +69,18 @@ public enum TransactionLinearizability {
   }
 
   private static func call(
-    of operation: HistoryOperation, _ keys: inout ValueNumbers, _ values: inout ValueNumbers
+    of operation: HistoryOperation, _ keys: inout ValueInterner, _ values: inout ValueInterner
   ) throws(PropertyError) -> TransactionModel.Call {
     guard operation.function == "txn" else {
       throw .unsuitable(operation, reason: "a history of transactions has only txn")
     }
     let held = operation.result != .boolean(false)
-    let isAnswered = operation.outcome == .ok && held
-    let source = isAnswered ? operation.result : operation.argument
+    let hasResult = operation.outcome == .ok && held
+    let source = hasResult ? operation.result : operation.argument
     guard let list = source.list else {
       throw .unsuitable(operation, reason: "a transaction is a list of [name key value]")
     }
-    if isAnswered, list.count != operation.argument.list?.count {
+    if hasResult, list.count != operation.argument.list?.count {
       throw .unsuitable(operation, reason: "the answer has other parts than the request")
     }
     var parts: [TransactionModel.Part] = []
@@ -92,7 +90,7 @@ public enum TransactionLinearizability {
       }
       let key = Int(keys.number(of: fields[1]))
       switch name {
-      case "r": parts.append(.read(key: key, isAnswered ? values.number(of: fields[2]) : nil))
+      case "r": parts.append(.read(key: key, hasResult ? values.number(of: fields[2]) : nil))
       case "eq": parts.append(.read(key: key, values.number(of: fields[2])))
       case "w": parts.append(.write(key: key, values.number(of: fields[2])))
       case "cas":

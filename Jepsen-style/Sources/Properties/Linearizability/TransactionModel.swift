@@ -1,8 +1,9 @@
-/// Several registers that a transaction reads and writes at once. Keys and values are numbers.
+/// The sequential model of atomic transactions over several registers. Keys and values are interned
+/// as integers.
 public struct TransactionModel: SequentialModel {
-  /// One part of a transaction; parts see what those before them wrote.
+  /// A micro-operation. It sees earlier writes of the same transaction.
   public enum Part: Hashable, Sendable {
-    /// The value that came back, or that had to be there; nil when the answer is not known.
+    /// A read's result or a condition's expected value. Nil if the result is unknown.
     case read(key: Int, Int32?)
     case write(key: Int, Int32)
     case compareAndSet(key: Int, old: Int32, new: Int32)
@@ -10,7 +11,7 @@ public struct TransactionModel: SequentialModel {
 
   public struct Call: Hashable, Sendable {
     public let parts: [Part]
-    /// False when the transaction said that one of its conditions did not hold, and did nothing.
+    /// False if a condition failed, so that the transaction had no effect.
     public let held: Bool
 
     public init(_ parts: [Part], held: Bool = true) {
@@ -19,7 +20,7 @@ public struct TransactionModel: SequentialModel {
     }
   }
 
-  /// One value a key, all null (0).
+  /// One value per key, all initially null (0).
   public let initial: [Int32]
 
   public init(keys: Int) { initial = Array(repeating: 0, count: keys) }

@@ -1,8 +1,8 @@
 import Histories
 
 extension DependencyGraph {
-  /// Who must precede whom by what was read.
-  mutating func addDependencies(_ orders: VersionOrders) {
+  /// Adds the write-write, write-read and read-write edges implied by the reads.
+  mutating func addDependencies(_ orders: ListVersionOrders) {
     for key in orders.orders.indices {
       let sources = orders.orders[key].map { element in
         orders.source(of: element, in: key)
@@ -23,10 +23,10 @@ extension DependencyGraph {
     addUnseenAppends(orders)
   }
 
-  // An acknowledged append that no read shows came after all elements that reads show: whoever read
-  // the whole list read it before. One node a list stands for "the end of what was seen", so that
-  // readers and appenders need not be paired.
-  private mutating func addUnseenAppends(_ orders: VersionOrders) {
+  // An acknowledged append that no read observed follows all observed elements, and every read of
+  // the whole list. One virtual end node per list avoids an edge for each pair of reader and
+  // appender.
+  private mutating func addUnseenAppends(_ orders: ListVersionOrders) {
     var unseen: [[Int]] = Array(repeating: [], count: orders.orders.count)
     var readers = unseen
     for (index, transaction) in orders.transactions.enumerated()
@@ -46,8 +46,8 @@ extension DependencyGraph {
         add(source, before: end, .writeWrite, key: key)
       }
       let appenders = Set(unseen[key])
-      // Who both read the end and appended must not seem to precede itself. Two of them are a lost
-      // update whatever else happened, so edges between the first and the others say enough.
+      // A transaction that both read the end and appended must not precede itself. Two such
+      // transactions are always a lost update, so edges between the first and the others suffice.
       var updater: Int?
       for reader in readers[key] {
         guard appenders.contains(reader) else {
@@ -64,29 +64,29 @@ extension DependencyGraph {
     }
   }
 
-  /// Who completed before whom began. Only the last ones to complete are linked: the order is
-  /// transitive.
-  mutating func addTime(_ operations: [HistoryOperation]) {
-    var moments: [(event: Int, operation: Int, isEnd: Bool)] = []
+  /// Adds process-order and real-time edges. The order is transitive, so only the most recent
+  /// completions are linked.
+  mutating func addTimeOrder(_ operations: [HistoryOperation]) {
+    var timeline: [(event: Int, operation: Int, isEnd: Bool)] = []
     for (index, operation) in operations.enumerated() where operation.outcome != .failed {
-      moments.append((operation.invoked, index, false))
-      if let completed = operation.completed { moments.append((completed, index, true)) }
+      timeline.append((operation.invoked, index, false))
+      if let completed = operation.completed { timeline.append((completed, index, true)) }
     }
-    moments.sort { $0.event < $1.event }
+    timeline.sort { $0.event < $1.event }
     var latest: [Int] = []
     var previous: [HistoryProcess: Int] = [:]
-    for moment in moments {
-      let operation = operations[moment.operation]
-      guard moment.isEnd else {
+    for entry in timeline {
+      let operation = operations[entry.operation]
+      guard entry.isEnd else {
         if let earlier = previous[operation.process] {
-          add(earlier, before: moment.operation, .process)
+          add(earlier, before: entry.operation, .process)
         }
-        for earlier in latest { add(earlier, before: moment.operation, .realTime) }
+        for earlier in latest { add(earlier, before: entry.operation, .realTime) }
         continue
       }
-      previous[operation.process] = moment.operation
+      previous[operation.process] = entry.operation
       latest.removeAll { operations[$0].precedes(operation) }
-      latest.append(moment.operation)
+      latest.append(entry.operation)
     }
   }
 }

@@ -1,25 +1,25 @@
-/// Which transaction must come before which, and why.
+/// The graph of ordering dependencies between transactions.
 struct DependencyGraph: Sendable {
-  /// Reasons as bits, so that a search can be told which ones count.
-  struct Reasons: OptionSet, Hashable, Sendable {
+  /// The kinds of dependency, as an option set so that searches can filter edges.
+  struct EdgeKinds: OptionSet, Hashable, Sendable {
     let rawValue: UInt8
-    /// The second appended after the first, to the same list.
-    static let writeWrite = Reasons(rawValue: 1)
-    /// The second read what the first appended.
-    static let writeRead = Reasons(rawValue: 2)
-    /// The first read a state that lacks what the second appended.
-    static let readWrite = Reasons(rawValue: 4)
-    /// The same process completed the first before it began the second.
-    static let process = Reasons(rawValue: 8)
-    /// The first completed before the second began.
-    static let realTime = Reasons(rawValue: 16)
+    /// The target transaction appended to a list after the source did.
+    static let writeWrite = EdgeKinds(rawValue: 1)
+    /// The target transaction read an element that the source appended.
+    static let writeRead = EdgeKinds(rawValue: 2)
+    /// The source transaction read a list without an element that the target appended.
+    static let readWrite = EdgeKinds(rawValue: 4)
+    /// One process completed the source transaction before starting the target.
+    static let process = EdgeKinds(rawValue: 8)
+    /// The source transaction completed before the target began.
+    static let realTime = EdgeKinds(rawValue: 16)
   }
 
   struct Edge: Hashable, Sendable {
     let from: Int
     let to: Int
-    let reason: Reasons
-    /// The list in question; -1 for an order in time.
+    let reason: EdgeKinds
+    /// The list that causes the dependency, or -1 for process and real-time edges.
     let key: Int
   }
 
@@ -32,23 +32,23 @@ struct DependencyGraph: Sendable {
     return edges.count - 1
   }
 
-  /// A transaction never has to come before itself.
-  mutating func add(_ from: Int, before to: Int, _ reason: Reasons, key: Int = -1) {
+  /// Adds an edge, ignoring self-loops.
+  mutating func add(_ from: Int, before to: Int, _ reason: EdgeKinds, key: Int = -1) {
     guard from != to else { return }
     edges[from].append(Edge(from: from, to: to, reason: reason, key: key))
   }
 
-  /// Groups of nodes that reach each other by edges of `reasons`, those of one node left out
-  /// (Tarjan, 1972, with a stack of its own: the depth is the length of the history).
-  func components(_ reasons: Reasons) -> [[Int]] {
-    var search = ComponentSearch(nodes: edges.count)
+  /// The strongly connected components with more than one node, using only edges in `reasons`. The
+  /// search (Tarjan, 1972) is iterative, because its depth can reach the history's length.
+  func components(_ reasons: EdgeKinds) -> [[Int]] {
+    var search = StronglyConnectedComponentSearch(nodes: edges.count)
     return search.run(edges, reasons)
   }
 
   /// A shortest path by edges of `reasons` through nodes that `allows` admits; nil when there is
   /// none.
   func path(
-    from start: Int, to goal: Int, _ reasons: Reasons, through allows: (Int) -> Bool
+    from start: Int, to goal: Int, _ reasons: EdgeKinds, through allows: (Int) -> Bool
   ) -> [Edge]? {
     var reachedBy: [Int: Edge] = [:]
     var queue = [start]

@@ -1,24 +1,25 @@
 public import Histories
 
-/// Something that no strictly serializable store does.
+/// A violation of strict serializability in a list-append history.
 public struct ListAppendAnomaly: Sendable {
-  /// The names of Adya's thesis (1999, chapter 3) and of Elle (Kingsbury and Alvaro, VLDB 2020).
+  /// Anomaly types, as named in Adya's thesis (1999, chapter 3) and Elle (Kingsbury and Alvaro,
+  /// VLDB 2020).
   public enum Kind: String, Hashable, Sendable, CaseIterable {
     /// A transaction does not see its own appends, or sees two states of one list.
     case internalInconsistency = "internal"
-    /// A read has an element that nobody appended.
+    /// A read returned an element that was never appended.
     case phantomElement = "phantom"
-    /// A read has an element twice.
+    /// A read returned an element twice.
     case duplicateElement = "duplicate"
-    /// Two reads of one list of which neither begins with the other.
+    /// Neither of two reads of a list is a prefix of the other.
     case incompatibleOrder = "incompatible-order"
-    /// A read has an element of a transaction that failed.
+    /// A read returned an element from a failed transaction.
     case abortedRead = "G1a"
-    /// A read ends between two appends of one transaction.
+    /// A read saw only some of one transaction's appends.
     case intermediateRead = "G1b"
-    /// A cycle of appends after appends.
+    /// A cycle of write-write dependencies.
     case writeCycle = "G0"
-    /// A cycle of appends after appends and reads of appends.
+    /// A cycle of write-write and write-read dependencies.
     case informationCycle = "G1c"
     /// A cycle with exactly one read that missed an append: lost update, read skew, stale read.
     case singleAntiDependency = "G-single"
@@ -26,9 +27,9 @@ public struct ListAppendAnomaly: Sendable {
     case antiDependencyCycle = "G2-item"
   }
 
-  /// What, besides what transactions read, the cycle needs.
+  /// The ordering that the cycle relies on in addition to data dependencies.
   public enum Order: Int, Hashable, Sendable, CaseIterable {
-    /// Nothing: not even serializable.
+    /// Data dependencies alone form the cycle, so the history is not serializable.
     case none
     /// The order of one process's own transactions.
     case process
@@ -38,9 +39,9 @@ public struct ListAppendAnomaly: Sendable {
 
   public let kind: Kind
   public let order: Order
-  /// Those involved; a cycle in its order.
+  /// The transactions involved, in cycle order.
   public let operations: [HistoryOperation]
-  /// Why, one line a step.
+  /// One line of explanation per dependency.
   public let reasons: [String]
 }
 

@@ -1,31 +1,30 @@
 public import Histories
 
-/// Strict serializability of transactions that append unique elements to lists and read whole
-/// lists.
+/// Checks strict serializability of transactions that append unique elements to lists and read
+/// whole lists.
 ///
-/// From what was read follows in which order the lists grew, from that which transaction must
-/// precede which (Adya's dependencies, as Elle infers them), and real time adds its own order. A
-/// cycle is an anomaly; the check takes time linear in the history, where the general problem is
-/// NP-complete.
+/// Reads reveal each list's version order, which implies dependencies between transactions (Adya's,
+/// inferred as in Elle). Real-time edges are added, and any cycle is an anomaly. This takes linear
+/// time, although the general problem is NP-complete.
 ///
-/// What it cannot see: appends of unknown outcome that nobody read, and lists that nobody read.
+/// Lists that are never read, and unobserved appends with unknown outcomes, are not checked.
 public enum ListAppendChecker {
   public enum Result: Sendable {
     case strictlySerializable
-    /// At least one, the simplest first, at most `Limits.anomalies`.
+    /// Between one and `Limits.anomalies` anomalies, simplest first.
     case anomalous([ListAppendAnomaly])
   }
 
   public static func check(_ history: History) throws(PropertyError) -> Result {
-    var keys = ValueNumbers()
-    var elements = ValueNumbers()
-    var transactions: [AppendTransaction] = []
+    var keys = ValueInterner()
+    var elements = ValueInterner()
+    var transactions: [ListAppendTransaction] = []
     for (index, operation) in history.operations.enumerated() {
-      transactions.append(try AppendTransaction(operation, at: index, &keys, &elements))
+      transactions.append(try ListAppendTransaction(operation, at: index, &keys, &elements))
     }
     try requireUniqueElements(transactions, history)
-    let orders = VersionOrders(transactions, keys: keys.values, elements: elements.values)
-    var anomalies = orders.findings.map { finding in
+    let orders = ListVersionOrders(transactions, keys: keys.values, elements: elements.values)
+    var anomalies = orders.anomalies.map { finding in
       ListAppendAnomaly(
         kind: finding.kind, order: .none,
         operations: finding.transactions.map { history.operations[$0] },
@@ -33,19 +32,19 @@ public enum ListAppendChecker {
     }
     var graph = DependencyGraph(nodes: transactions.count)
     graph.addDependencies(orders)
-    graph.addTime(history.operations)
-    var search = CycleSearch(graph, history.operations, keys: keys.values)
+    graph.addTimeOrder(history.operations)
+    var search = DependencyCycleSearch(graph, history.operations, keys: keys.values)
     anomalies += search.run(limit: Limits.anomalies - anomalies.count)
     return anomalies.isEmpty ? .strictlySerializable : .anomalous(anomalies)
   }
 
   private static func requireUniqueElements(
-    _ transactions: [AppendTransaction], _ history: History
+    _ transactions: [ListAppendTransaction], _ history: History
   ) throws(PropertyError) {
-    var seen: Set<VersionOrders.Element> = []
+    var seen: Set<ListVersionOrders.Element> = []
     for transaction in transactions {
       for case .append(let key, let element) in transaction.parts
-      where !seen.insert(VersionOrders.Element(key: key, element: element)).inserted {
+      where !seen.insert(ListVersionOrders.Element(key: key, element: element)).inserted {
         throw .unsuitable(
           history.operations[transaction.operation],
           reason: "elements must be unique within a list: reads could not be told apart")

@@ -2,46 +2,47 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import RaftTypes
 
-// What came with the second level: leases, locks, and writes that are done once under their name.
+// The operations added in feature level 2: leases, locks and idempotent writes.
 extension ReferenceStore {
-  // MARK: Writes with a name
+  // MARK: Idempotent writes
 
-  /// A write under a name is done once, and only while its lock is held.
-  mutating func once(_ command: Command, _ index: LogIndex) -> CommandResult {
-    guard let key = command.key else { return guarded(command, index) }
+  /// Applies a command at most once per idempotency key, and only while its lock, if any, is held.
+  mutating func applyIdempotently(_ command: Command, _ index: LogIndex) -> CommandResult {
+    guard let key = command.key else { return applyIfLockHeld(command, index) }
     guard let known = operations[Array(key.name)] else {
-      let result = guarded(command, index)
-      operations[Array(key.name)] = Operation(fingerprint: key.fingerprint, answer: result)
+      let result = applyIfLockHeld(command, index)
+      operations[Array(key.name)] = IdempotentWrite(fingerprint: key.fingerprint, response: result)
       return result
     }
-    guard let answer = known.answer else { return refused(.settled) }
-    return known.fingerprint == key.fingerprint ? answer : refused(.keyReused)
+    guard let response = known.response else { return rejected(.settled) }
+    return known.fingerprint == key.fingerprint ? response : rejected(.keyReused)
   }
 
-  private mutating func guarded(_ command: Command, _ index: LogIndex) -> CommandResult {
-    if let lock = command.lock, !isHeld(lock) { return refused(.lockLost) }
+  private mutating func applyIfLockHeld(_ command: Command, _ index: LogIndex) -> CommandResult {
+    if let lock = command.lock, !isHeld(lock) { return rejected(.lockLost) }
     return execute(command.operation, index)
   }
 
-  /// What became of a write, and never will be otherwise.
-  mutating func settle(_ name: Bytes, _ sentAgo: UInt64) -> OperationFate {
+  /// Returns the final outcome of an idempotent write. If it has not been applied, it never will
+  /// be.
+  mutating func settle(_ name: Bytes, _ sentAgo: UInt64) -> IdempotentWriteStatus {
     guard let known = operations[Array(name)] else {
       guard sentAgo < 600_000 else { return .forgotten }
-      operations[Array(name)] = Operation(fingerprint: 0, answer: nil)
+      operations[Array(name)] = IdempotentWrite(fingerprint: 0, response: nil)
       return .notApplied
     }
-    guard let answer = known.answer else { return .notApplied }
-    if case .refused = answer.outcome { return .notApplied }
-    return .applied(answer.revision)
+    guard let response = known.response else { return .notApplied }
+    if case .refused = response.outcome { return .notApplied }
+    return .applied(response.revision)
   }
 
-  mutating func add(_ addition: Addition, _ next: UInt64) -> CommandResult {
+  mutating func add(_ addition: Increment, _ next: UInt64) -> CommandResult {
     let present = items(.key(addition.key), at: .max).first
     guard let number = present.map({ Int64(Self.text($0.value)) }) ?? 0 else {
-      return refused(.notANumber)
+      return rejected(.notANumber)
     }
     let (sum, isTooLarge) = number.addingReportingOverflow(addition.amount)
-    guard !isTooLarge else { return refused(.numberTooLarge) }
+    guard !isTooLarge else { return rejected(.numberTooLarge) }
     let text = Array("\(sum)".utf8)[...]
     _ = write(Put(key: addition.key, value: text, lease: present?.lease), next)
     revision = next
@@ -50,7 +51,7 @@ extension ReferenceStore {
 
   // MARK: Locks
 
-  // Who stands before a lock, in the order in which they came. The simulator's locks have one slot.
+  // The lock's holder and waiters, in arrival order. Simulated locks admit one holder.
   private func queue(_ lock: LockGuard) -> [KeyValue] {
     items(.prefix(lock.name + Array("/".utf8)), at: .max).sorted {
       $0.createRevision < $1.createRevision
@@ -61,8 +62,8 @@ extension ReferenceStore {
     queue(lock).first?.createRevision == lock.token
   }
 
-  /// Who has the lock, while the one that the guard names still waits for it.
-  func rival(of lock: LockGuard) -> KeyValue? {
+  /// The lock's current holder if the given token is still waiting in the queue, otherwise nil.
+  func otherHolder(of lock: LockGuard) -> KeyValue? {
     let queue = queue(lock)
     guard queue.contains(where: { $0.createRevision == lock.token }) else { return nil }
     return queue.first.flatMap { $0.createRevision == lock.token ? nil : $0 }
@@ -70,14 +71,14 @@ extension ReferenceStore {
 
   mutating func release(_ lock: LockGuard, _ next: UInt64) -> CommandResult {
     guard let first = queue(lock).first, first.createRevision == lock.token, let lease = first.lease
-    else { return refused(.lockLost) }
-    end([lease.number], next)
+    else { return rejected(.lockLost) }
+    revoke([lease.number], next)
     return result(.deleted(count: 1, previous: []))
   }
 
   // MARK: Leases
 
-  /// The lease that a put names and nobody granted. The first level took any.
+  /// The put's lease ID if no such lease exists. Feature level 1 accepts any ID.
   func unknownLease(_ put: Put) -> LeaseID? {
     put.lease.flatMap { level > .first && leases[$0.number] == nil ? $0 : nil }
   }
@@ -85,33 +86,33 @@ extension ReferenceStore {
   mutating func execute(_ operation: LeaseOperation, _ index: LogIndex) -> CommandResult {
     switch operation {
     case .grant(let id, let timeToLive):
-      if let id, leases[id.number] != nil { return refused(.leaseExists(id)) }
+      if let id, leases[id.number] != nil { return rejected(.leaseExists(id)) }
       let number = grant(id, timeToLive, index)
       return result(.lease(view(of: number)))
-    case .renew(let some): return result(.renewed(some.map { renew($0.number) }))
+    case .renew(let ids): return result(.renewed(ids.map { renew($0.number) }))
     case .revoke(let id):
-      guard leases[id.number] != nil else { return refused(.leaseNotFound(id)) }
+      guard leases[id.number] != nil else { return rejected(.leaseNotFound(id)) }
       let last = view(of: id.number)
-      end([id.number], revision + 1)
+      revoke([id.number], revision + 1)
       return result(.lease(last))
-    case .pass(let clock, let some):
+    case .pass(let clock, let ids):
       leaseClock = max(leaseClock, clock)
-      let over = some.map(\.number).filter { leases[$0].map { $0.end <= leaseClock } ?? false }
-      expired += over
-      end(over, revision + 1)
+      let expiredIDs = ids.map(\.number).filter { leases[$0].map { $0.end <= leaseClock } ?? false }
+      expired += expiredIDs
+      revoke(expiredIDs, revision + 1)
       return result(.renewed([]))
     }
   }
 
   mutating func grant(_ id: LeaseID?, _ timeToLive: UInt64, _ index: LogIndex) -> UInt64 {
-    var number = id?.number ?? fresh(index)
+    var number = id?.number ?? generatedID(index)
     while leases[number] != nil { number += 1 }
     leases[number] = Lease(timeToLive: max(timeToLive, 1000), end: 0, renewed: now)
     _ = renew(number)
     return number
   }
 
-  // The leader's clock may be half a second ahead of what the log says.
+  // Adds a margin, because the leader's clock may be ahead of the lease clock in the log.
   private mutating func renew(_ id: UInt64) -> UInt64 {
     guard let lease = leases[id] else { return 0 }
     leases[id]?.end = leaseClock + 300 + lease.timeToLive
@@ -121,36 +122,37 @@ extension ReferenceStore {
 
   private func view(of id: UInt64) -> LeaseView {
     let lease = leases[id]
-    let (end, whole) = (lease?.end ?? 0, lease?.timeToLive ?? 0)
+    let (end, timeToLive) = (lease?.end ?? 0, lease?.timeToLive ?? 0)
     return LeaseView(
-      id: LeaseID(id), timeToLive: whole, left: end > leaseClock ? min(end - leaseClock, whole) : 0)
+      id: LeaseID(id), timeToLive: timeToLive,
+      left: end > leaseClock ? min(end - leaseClock, timeToLive) : 0)
   }
 
   func keys(of lease: LeaseID) -> [Bytes] {
     items(.all, at: .max).filter { $0.lease == lease }.map(\.key)
   }
 
-  /// All their keys go in one revision.
-  private mutating func end(_ some: [UInt64], _ next: UInt64) {
-    guard !some.isEmpty else { return }
-    let doomed = items(.all, at: .max).filter { item in
-      item.lease.map { some.contains($0.number) } ?? false
+  /// Revokes the leases and deletes all their keys in one revision.
+  private mutating func revoke(_ ids: [UInt64], _ next: UInt64) {
+    guard !ids.isEmpty else { return }
+    let toRemove = items(.all, at: .max).filter { item in
+      item.lease.map { ids.contains($0.number) } ?? false
     }
-    for id in some { leases[id] = nil }
-    for item in doomed { _ = remove(.key(item.key), next) }
-    if !doomed.isEmpty { revision = next }
+    for id in ids { leases[id] = nil }
+    for item in toRemove { _ = remove(.key(item.key), next) }
+    if !toRemove.isEmpty { revision = next }
   }
 
   // MARK: Watches
 
-  /// What a revision did to the keys that a watch is about, in their order.
+  /// The events of one revision that match a watch, in key order.
   func events(of revision: UInt64, for query: WatchQuery) -> [KeyEvent] {
     (changes[revision] ?? []).filter { contains(query.range, $0) }.sorted().compactMap { key in
       let versions = keys[key] ?? []
-      guard let place = versions.firstIndex(where: { $0.revision == revision }) else { return nil }
+      guard let offset = versions.firstIndex(where: { $0.revision == revision }) else { return nil }
       let previous =
-        query.wantsPrevious && place > 0 ? Self.item(key, versions[place - 1]) : nil
-      guard let item = Self.item(key, versions[place]) else {
+        query.wantsPrevious && offset > 0 ? Self.item(key, versions[offset - 1]) : nil
+      guard let item = Self.item(key, versions[offset]) else {
         guard query.wantsDeletes else { return nil }
         return KeyEvent(.delete(key: Array(key.utf8)[...]), previous: previous)
       }

@@ -1,15 +1,17 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-// What ranges of keys hold, at any revision.
+// Range reads at any revision.
 extension ReferenceStore {
-  /// The page that a query finds when the newest revision is `newest`.
+  /// The result of a query when the store's current revision is `newest`.
   func read(_ query: RangeQuery, newest: Revision) -> RangeResult {
     let revision = query.revision?.number ?? newest.number
-    return read(query, at: revision, called: revision)
+    return read(query, at: revision, reportedAs: revision)
   }
 
-  func read(_ query: RangeQuery, at revision: UInt64, called name: UInt64) -> RangeResult {
+  func read(_ query: RangeQuery, at revision: UInt64, reportedAs reportedRevision: UInt64)
+    -> RangeResult
+  {
     let all = items(query.range, at: revision)
     let ordered = query.order == .ascending ? all : all.reversed()
     let page = query.content == .countOnly ? [] : ordered.prefix(Int(query.limit ?? .max))
@@ -21,7 +23,8 @@ extension ReferenceStore {
     }
     return RangeResult(
       items: items, count: UInt64(all.count),
-      more: query.content != .countOnly && items.count < all.count, readRevision: Revision(name))
+      more: query.content != .countOnly && items.count < all.count,
+      readRevision: Revision(reportedRevision))
   }
 
   func items(_ range: KeyRange, at revision: UInt64) -> [KeyValue] {
@@ -44,11 +47,11 @@ extension ReferenceStore {
     }
   }
 
-  private static func newest(_ versions: [Version], _ revision: UInt64) -> Version? {
+  private static func newest(_ versions: [KeyVersion], _ revision: UInt64) -> KeyVersion? {
     versions.last { $0.revision <= revision }
   }
 
-  static func item(_ key: String, _ version: Version) -> KeyValue? {
+  static func item(_ key: String, _ version: KeyVersion) -> KeyValue? {
     guard let value = version.value else { return nil }
     return KeyValue(
       key: Array(key.utf8)[...], value: value, createRevision: Revision(version.created),

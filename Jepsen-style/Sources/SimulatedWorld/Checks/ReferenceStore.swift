@@ -3,15 +3,15 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// What the state machine should be, written to be obviously right: every version of every key that
-/// ever was, in an array each. It shares no line with the product's.
+/// A deliberately simple reference model of the state machine, which keeps every version of every
+/// key. It shares no code with the real store.
 ///
-/// Applied to the chosen entries in their order it knows what every command must have answered, and
-/// what every read at every revision must have found.
+/// Applying the committed entries in order yields the expected result of every command and of every
+/// read at any revision.
 struct ReferenceStore {
-  struct Version {
+  struct KeyVersion {
     let revision: UInt64
-    /// Nil: deleted.
+    /// Nil if this version is a deletion.
     let value: Bytes?
     let created: UInt64
     let count: UInt64
@@ -21,71 +21,73 @@ struct ReferenceStore {
     let timeToLive: UInt64
     var lastUse: UInt64
     var lastSequence: UInt64 = 0
-    var answer: CommandResult?
+    var response: CommandResult?
   }
 
   struct Lease {
     let timeToLive: UInt64
-    /// By the leases' clock.
+    /// The expiry time, measured by `leaseClock`.
     var end: UInt64
-    /// When its last renewal was chosen.
+    /// When the last renewal was committed.
     var renewed: Instant
-    /// It exists only while it has a key.
+    /// Whether the lease exists only as long as a key is attached.
     var isImplicit = false
   }
-  /// A write under a name of its own.
-  struct Operation {
+  /// The record of a write with an idempotency key.
+  struct IdempotentWrite {
     let fingerprint: UInt64
-    /// Nil: it was settled as not done.
-    let answer: CommandResult?
+    /// Nil if the write was resolved as not applied.
+    let response: CommandResult?
   }
 
-  private(set) var level = Level.first
+  private(set) var level = FeatureLevel.first
   var revision: UInt64 = 1
   private(set) var compacted: UInt64 = 0
   // Keys in the simulator are ASCII: text and bytes sort alike.
-  var keys: [String: [Version]] = [:]
+  var keys: [String: [KeyVersion]] = [:]
   /// Which keys each revision changed.
   private(set) var changes: [UInt64: [String]] = [:]
   private var sessions: [UInt64: Session] = [:]
   private var time: UInt64 = 0
-  private(set) var rights = ReferenceRights()
+  private(set) var permissions = ReferenceAuth()
 
   var leases: [UInt64: Lease] = [:]
   var leaseClock: UInt64 = 0
-  /// Leases that ended because nobody renewed them, since somebody took this list.
+  /// Leases that have expired since this list was last cleared.
   var expired: [UInt64] = []
-  /// What was done once is never forgotten here.
-  var operations: [[UInt8]: Operation] = [:]
-  /// When the newest entries were chosen.
+  /// Idempotent writes by key. The model never evicts them.
+  var operations: [[UInt8]: IdempotentWrite] = [:]
+  /// The time at which the latest entries were committed.
   var now = Instant(nanoseconds: 0)
 
-  mutating func raise(to level: Level) { self.level = max(level, self.level) }
+  mutating func raise(to level: FeatureLevel) { self.level = max(level, self.level) }
 
-  /// The log's time moves on, with every entry.
+  /// Advances the log time. Called for every entry.
   mutating func advance(to logTime: LogTime) { time = max(time, logTime.milliseconds) }
 
-  /// What a command that stands at `index` answers.
+  /// Applies the command committed at `index` and returns its result.
   mutating func apply(_ command: Command, at index: LogIndex) -> CommandResult {
     defer { leases = leases.filter { !$0.value.isImplicit || !keys(of: LeaseID($0.key)).isEmpty } }
-    guard command.level <= level else { return refused(.malformed) }
-    if let refusal = rights.refusal(of: command, leaseKeys: keys(of:)) { return refused(refusal) }
-    guard let stamp = command.stamp else { return once(command, index) }
-    guard var session = use(stamp.session) else { return refused(.sessionExpired) }
-    if stamp.sequence <= session.lastSequence {
-      guard stamp.sequence == session.lastSequence, let answer = session.answer else {
-        return refused(.staleSequence(last: session.lastSequence))
-      }
-      return answer
+    guard command.level <= level else { return rejected(.malformed) }
+    if let rejection = permissions.rejection(of: command, leaseKeys: keys(of:)) {
+      return rejected(rejection)
     }
-    let result = once(command, index)
+    guard let stamp = command.stamp else { return applyIdempotently(command, index) }
+    guard var session = touchSession(stamp.session) else { return rejected(.sessionExpired) }
+    if stamp.sequence <= session.lastSequence {
+      guard stamp.sequence == session.lastSequence, let response = session.response else {
+        return rejected(.staleSequence(last: session.lastSequence))
+      }
+      return response
+    }
+    let result = applyIdempotently(command, index)
     session.lastSequence = stamp.sequence
-    session.answer = result
+    session.response = result
     sessions[stamp.session] = session
     return result
   }
 
-  private mutating func use(_ id: UInt64) -> Session? {
+  private mutating func touchSession(_ id: UInt64) -> Session? {
     guard var session = sessions[id] else { return nil }
     guard time <= session.lastUse + session.timeToLive else {
       sessions[id] = nil
@@ -100,7 +102,7 @@ struct ReferenceStore {
     let next = revision + 1
     switch operation {
     case .put(let put):
-      if let unknown = unknownLease(put) { return refused(.leaseNotFound(unknown)) }
+      if let unknown = unknownLease(put) { return rejected(.leaseNotFound(unknown)) }
       let previous = write(put, next)
       revision = next
       return result(.put(previous: previous))
@@ -113,31 +115,31 @@ struct ReferenceStore {
     case .raiseRevision: preconditionFailure("no simulated client asks that")
     case .compact(let wanted):
       guard wanted.number <= revision else {
-        return refused(.futureRevision(current: Revision(revision)))
+        return rejected(.futureRevision(current: Revision(revision)))
       }
       guard wanted.number > compacted else {
-        return refused(.compacted(oldest: Revision(max(compacted, 1))))
+        return rejected(.compacted(oldest: Revision(max(compacted, 1))))
       }
       compacted = wanted.number
       return result(.compacted)
     case .session(let operation): return result(execute(operation, index))
     case .lease(let operation): return execute(operation, index)
     case .putFor(var put, let timeToLive):
-      let lease = grant(level >= Level(4) ? put.lease : nil, timeToLive, index)
-      leases[lease]?.isImplicit = level >= Level(4)
+      let lease = grant(level >= FeatureLevel(4) ? put.lease : nil, timeToLive, index)
+      leases[lease]?.isImplicit = level >= FeatureLevel(4)
       put.lease = LeaseID(lease)
       return execute(.put(put), index)
     case .add(let addition): return add(addition, next)
     case .release(let lock): return release(lock, next)
     case .settle(let name, let sentAgo): return result(.settled(settle(name, sentAgo)))
-    // No client of the simulator asks for it.
-    case .service: return refused(.malformed)
-    case .rights(let changes): return result(rights.apply(changes))
+    // Simulated clients never send this operation.
+    case .service: return rejected(.malformed)
+    case .rights(let changes): return result(permissions.apply(changes))
     }
   }
 
-  /// The number of what the entry at `index` makes.
-  func fresh(_ index: LogIndex) -> UInt64 {
+  /// The ID of a lease or session created by the entry at `index`.
+  func generatedID(_ index: LogIndex) -> UInt64 {
     level > .first ? index.number + revision : index.number
   }
 
@@ -146,12 +148,12 @@ struct ReferenceStore {
   ) -> CommandResult.Outcome {
     switch operation {
     case .open(let timeToLive):
-      sessions[fresh(index)] = Session(
+      sessions[generatedID(index)] = Session(
         timeToLive: min(max(timeToLive, 1000), 86_400_000), lastUse: time)
-      return .session(fresh(index))
-    case .renew(let id): return use(id) == nil ? .refused(.sessionExpired) : .session(id)
+      return .session(generatedID(index))
+    case .renew(let id): return touchSession(id) == nil ? .refused(.sessionExpired) : .session(id)
     case .close(let id):
-      guard use(id) != nil else { return .refused(.sessionExpired) }
+      guard touchSession(id) != nil else { return .refused(.sessionExpired) }
       sessions[id] = nil
       return .session(id)
     }
@@ -161,12 +163,12 @@ struct ReferenceStore {
   private mutating func execute(
     _ transaction: Transaction, _ next: UInt64
   ) -> CommandResult {
-    let succeeded = transaction.compare.allSatisfy(holds)
+    let succeeded = transaction.compare.allSatisfy(evaluate)
     var steps: [TransactionResult.StepResult] = []
     var wrote = false
     let branch = succeeded ? transaction.success : transaction.failure
     for case .put(let put) in branch {
-      if let unknown = unknownLease(put) { return refused(.leaseNotFound(unknown)) }
+      if let unknown = unknownLease(put) { return rejected(.leaseNotFound(unknown)) }
     }
     for step in branch {
       switch step {
@@ -179,7 +181,7 @@ struct ReferenceStore {
         steps.append(
           .deleted(count: UInt64(removed.count), previous: delete.wantsPrevious ? removed : []))
       case .range(let query):
-        steps.append(.range(read(query, at: .max, called: wrote ? next : revision)))
+        steps.append(.range(read(query, at: .max, reportedAs: wrote ? next : revision)))
       case .transaction: preconditionFailure("ReferenceStore: a nested transaction")
       }
     }
@@ -187,7 +189,7 @@ struct ReferenceStore {
     return result(.transaction(TransactionResult(succeeded: succeeded, steps: steps)))
   }
 
-  private func holds(_ comparison: Comparison) -> Bool {
+  private func evaluate(_ comparison: Comparison) -> Bool {
     let items = items(comparison.range, at: .max)
     guard !items.isEmpty else {
       switch comparison.target {
@@ -228,25 +230,25 @@ struct ReferenceStore {
     changes[next, default: []].append(key)
     let old = keys[key]?.last.flatMap { Self.item(key, $0) }
     keys[key, default: []].append(
-      Version(
+      KeyVersion(
         revision: next, value: put.value, created: old?.createRevision.number ?? next,
         count: (old?.version ?? 0) + 1, lease: put.lease))
     return put.wantsPrevious ? old : nil
   }
 
   mutating func remove(_ range: KeyRange, _ next: UInt64) -> [KeyValue] {
-    let doomed = items(range, at: .max)
-    for item in doomed {
+    let toRemove = items(range, at: .max)
+    for item in toRemove {
       changes[next, default: []].append(Self.text(item.key))
       keys[Self.text(item.key), default: []].append(
-        Version(revision: next, value: nil, created: 0, count: 0, lease: nil))
+        KeyVersion(revision: next, value: nil, created: 0, count: 0, lease: nil))
     }
-    return doomed
+    return toRemove
   }
 
   func result(_ outcome: CommandResult.Outcome) -> CommandResult {
     CommandResult(revision: Revision(revision), outcome: outcome)
   }
 
-  func refused(_ refusal: StoreRefusal) -> CommandResult { result(.refused(refusal)) }
+  func rejected(_ rejection: StoreRejection) -> CommandResult { result(.refused(rejection)) }
 }

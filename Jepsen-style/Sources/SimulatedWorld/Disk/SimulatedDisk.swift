@@ -5,111 +5,111 @@ internal import WriteAheadLog
 
 /// A copy of everything below a data directory.
 struct DirectoryCopy {
-  fileprivate let names: [String: SimulatedDisk.Item]
+  fileprivate let names: [String: SimulatedDisk.DirectoryEntry]
 
-  fileprivate init(names: [String: SimulatedDisk.Item]) {
+  fileprivate init(names: [String: SimulatedDisk.DirectoryEntry]) {
     self.names = names.mapValues { item in
       if case .file(let inode) = item { .file(inode.copy()) } else { item }
     }
   }
 }
 
-/// A data directory in memory that forgets like a real one. It fills the log's FileSystem port, so
-/// that the log that runs on it is the one of production.
+/// An in-memory `FileSystem` that loses unsynced data like a real disk, so that the production log
+/// can run on it.
 ///
-/// The machine can be made to die in the middle of a call: from then on every call fails, until
-/// `revive`.
+/// It can crash in the middle of a call, after which every call fails until `restart`.
 final class SimulatedDisk: FileSystem {
-  enum Item {
+  enum DirectoryEntry {
     case directory
-    case file(Inode)
+    case file(SimulatedInode)
   }
-  private struct NameChange {
+  private struct DirectoryChange {
     let directory: String
     let removed: String?
     let added: String?
-    /// What had the names before.
-    let oldRemoved: Item?
-    let oldAdded: Item?
-    let item: Item?
+    /// The entries that the two paths referred to before the change.
+    let oldRemoved: DirectoryEntry?
+    let oldAdded: DirectoryEntry?
+    let item: DirectoryEntry?
   }
 
-  private var names: [String: Item] = [:]
-  private var unsyncedNames: [NameChange] = []
-  /// Calls that change the disk, until it dies in one of them.
+  private var names: [String: DirectoryEntry] = [:]
+  private var unsyncedNames: [DirectoryChange] = []
+  /// The number of mutating calls left before the scheduled crash.
   private var stepsLeft: Int?
   private(set) var isDown = false
-  /// Syncs succeed and keep nothing.
-  var lies = false
-  /// The same, and not even the harness is told: it must find out.
-  var liesInSecret = false
-  /// The next sync, the next write fails, once.
+  /// Whether syncs report success without persisting anything.
+  var ignoresSyncs = false
+  /// Like `ignoresSyncs`, but hidden from the simulator, to test that its checks detect the data
+  /// loss.
+  var ignoresSyncsUntracked = false
+  /// Makes the next sync fail once.
   var failsNextSync = false
   var failsNextWrite = false
-  /// Bytes that all files together may have.
+  /// The maximum total size of all files, in bytes.
   var capacity = Int.max
-  /// A directory's sync said that it kept names that it did not.
-  private var namesAreLiedAbout = false
-  private let tear: Tear
-  /// Whether files remember what stood in their sectors before.
-  private let remembers: Bool
+  /// Whether a directory sync reported success without persisting pending changes.
+  private var hasIgnoredDirectorySync = false
+  private let tear: TornWriteOptions
+  /// Whether files keep each sector's previous contents, to simulate lost writes.
+  private let keepsPreviousSectors: Bool
   var counts = FaultCounts()
 
-  init(_ tear: Tear = Tear(), remembers: Bool = false) {
+  init(_ tear: TornWriteOptions = TornWriteOptions(), keepsPreviousSectors: Bool = false) {
     self.tear = tear
-    self.remembers = remembers
+    self.keepsPreviousSectors = keepsPreviousSectors
   }
 
-  // MARK: Dying
+  // MARK: Crashes
 
-  /// Dies in the call that comes after so many others.
-  func die(after steps: Int) { stepsLeft = steps }
+  /// Schedules a crash during the mutating call that follows `steps` others.
+  func crash(after steps: Int) { stepsLeft = steps }
 
-  func die() { isDown = true }
+  func crash() { isDown = true }
 
-  /// The process is back on a machine that went on running.
-  func revive() {
+  /// Restarts after a process crash. Unsynced data is kept.
+  func restart() {
     isDown = false
     stepsLeft = nil
     failsNextSync = false
     failsNextWrite = false
   }
 
-  /// Somebody puts an empty disk in its place.
+  /// Replaces the disk with an empty one.
   func wipe() {
     names = [:]
     unsyncedNames = []
-    namesAreLiedAbout = false
-    revive()
+    hasIgnoredDirectorySync = false
+    restart()
   }
 
-  /// All files and directories as they are now; what is written later changes no copy.
+  /// Returns an independent copy of all files and directories.
   func copy() -> DirectoryCopy { DirectoryCopy(names: names) }
 
-  /// Somebody puts a copy in the place of everything that is there.
+  /// Replaces the disk's contents with an earlier copy.
   func replaceFiles(by copy: DirectoryCopy) {
     names = DirectoryCopy(names: copy.names).names
     unsyncedNames = []
-    namesAreLiedAbout = false
+    hasIgnoredDirectorySync = false
   }
 
-  /// Whether a loss of power would take what a sync said was kept.
-  var isLiedAbout: Bool {
-    namesAreLiedAbout || files.contains { $0.inode.isLiedAbout }
+  /// Whether a power loss could drop data that was reported as synced.
+  var hasIgnoredSync: Bool {
+    hasIgnoredDirectorySync || files.contains { $0.inode.hasIgnoredSync }
   }
 
   /// Every file with its path, in the order of the paths.
-  var files: [(path: String, inode: Inode)] {
+  var files: [(path: String, inode: SimulatedInode)] {
     names.keys.sorted().compactMap { path in
       if case .file(let inode)? = names[path] { (path, inode) } else { nil }
     }
   }
 
-  func inode(_ path: String) -> Inode? {
+  func inode(_ path: String) -> SimulatedInode? {
     if case .file(let inode)? = names[path] { inode } else { nil }
   }
 
-  /// Looks at the disk although its machine may be dead.
+  /// Runs `body` with the disk accessible, even if it has crashed.
   func whileUp<Result>(_ body: () -> Result) -> Result {
     let (wasDown, steps) = (isDown, stepsLeft)
     (isDown, stepsLeft) = (false, nil)
@@ -117,108 +117,110 @@ final class SimulatedDisk: FileSystem {
     return body()
   }
 
-  /// The machine is back: what no sync covered is there or not, as the dice fall.
-  func revive(afterPowerLoss dice: inout Dice) {
-    var redo: [NameChange] = []
+  /// Restarts after a power loss. Each unsynced change is randomly kept or lost.
+  func restart(afterPowerLoss random: inout SeededRandom) {
+    var redo: [DirectoryChange] = []
     while let change = unsyncedNames.popLast() {
       if let added = change.added { names[added] = change.oldAdded }
       if let removed = change.removed { names[removed] = change.oldRemoved }
       redo.append(change)
     }
-    for change in redo.reversed() where dice.chance(1, in: 2) { apply(change) }
-    namesAreLiedAbout = false
+    for change in redo.reversed() where random.chance(1, in: 2) { apply(change) }
+    hasIgnoredDirectorySync = false
     for path in names.keys.sorted() {
-      let folder = Self.parent(path)
-      if !folder.isEmpty, names[folder] == nil { names[path] = nil }
-      if case .file(let inode)? = names[path] { inode.losePower(tear, &dice, &counts) }
+      let directory = Self.parent(path)
+      if !directory.isEmpty, names[directory] == nil { names[path] = nil }
+      if case .file(let inode)? = names[path] { inode.losePower(tear, &random, &counts) }
     }
-    revive()
+    restart()
   }
 
-  /// Counts a call that changes the disk; true when the machine dies in it.
-  func step() throws(FileFault) -> Bool {
-    try refuseIfDown()
+  /// Counts a mutating call, and returns whether the disk crashes during it.
+  func step() throws(FileSystemError) -> Bool {
+    try rejectIfDown()
     guard let left = stepsLeft else { return false }
     stepsLeft = left - 1
     isDown = left == 0
     return isDown
   }
 
-  func refuseIfDown() throws(FileFault) {
+  func rejectIfDown() throws(FileSystemError) {
     if isDown { throw .io(path: "", operation: "power", code: 0) }
   }
 
-  func finish(_ dies: Bool) throws(FileFault) {
-    if dies { throw .io(path: "", operation: "power", code: 0) }
+  func finish(_ crashes: Bool) throws(FileSystemError) {
+    if crashes { throw .io(path: "", operation: "power", code: 0) }
   }
 
   // MARK: FileSystem
 
-  func create(_ path: String) throws(FileFault) -> SimulatedFile {
-    let dies = try step()
+  func create(_ path: String) throws(FileSystemError) -> SimulatedFile {
+    let crashes = try step()
     guard names[path] == nil else { throw .exists(path: path) }
-    let inode = Inode(remembers: remembers)
+    let inode = SimulatedInode(keepsPreviousSectors: keepsPreviousSectors)
     change(removed: nil, added: path, .file(inode))
-    try finish(dies)
+    try finish(crashes)
     return SimulatedFile(self, inode, path)
   }
 
-  func open(_ path: String) throws(FileFault) -> SimulatedFile {
-    try refuseIfDown()
+  func open(_ path: String) throws(FileSystemError) -> SimulatedFile {
+    try rejectIfDown()
     guard case .file(let inode) = names[path] else { throw .notFound(path: path) }
     return SimulatedFile(self, inode, path)
   }
 
-  func createDirectory(_ path: String) throws(FileFault) {
-    let dies = try step()
+  func createDirectory(_ path: String) throws(FileSystemError) {
+    let crashes = try step()
     if names[path] == nil { change(removed: nil, added: path, .directory) }
-    try finish(dies)
+    try finish(crashes)
   }
 
-  func list(_ path: String) throws(FileFault) -> [String] {
-    try refuseIfDown()
+  func list(_ path: String) throws(FileSystemError) -> [String] {
+    try rejectIfDown()
     return names.keys.filter { Self.parent($0) == path }.sorted()
       .map { String($0.dropFirst(path.isEmpty ? 0 : path.utf8.count + 1)) }
   }
 
-  func rename(_ path: String, to target: String) throws(FileFault) {
-    let dies = try step()
+  func rename(_ path: String, to target: String) throws(FileSystemError) {
+    let crashes = try step()
     guard let item = names[path] else { throw .notFound(path: path) }
     change(removed: path, added: target, item)
-    try finish(dies)
+    try finish(crashes)
   }
 
-  func remove(_ path: String) throws(FileFault) {
-    let dies = try step()
+  func remove(_ path: String) throws(FileSystemError) {
+    let crashes = try step()
     guard names[path] != nil else { throw .notFound(path: path) }
     change(removed: path, added: nil, nil)
-    try finish(dies)
+    try finish(crashes)
   }
 
-  func syncDirectory(_ path: String) throws(FileFault) {
+  func syncDirectory(_ path: String) throws(FileSystemError) {
     try finish(try step())
-    if liesInSecret { return }
-    if lies {
-      namesAreLiedAbout = namesAreLiedAbout || unsyncedNames.contains { $0.directory == path }
+    if ignoresSyncsUntracked { return }
+    if ignoresSyncs {
+      hasIgnoredDirectorySync =
+        hasIgnoredDirectorySync || unsyncedNames.contains { $0.directory == path }
       counts.add(.lyingSync)
     } else {
       unsyncedNames.removeAll { $0.directory == path }
-      namesAreLiedAbout = namesAreLiedAbout && !unsyncedNames.isEmpty
+      hasIgnoredDirectorySync = hasIgnoredDirectorySync && !unsyncedNames.isEmpty
     }
   }
 
-  func giveBackBlocks(of path: String) throws(FileFault) {
-    guard let inode = inode(path), inode.openings == 0 else { return }
-    let dies = try step()
+  func giveBackBlocks(of path: String) throws(FileSystemError) {
+    guard let inode = inode(path), inode.openCount == 0 else { return }
+    let crashes = try step()
     inode.resize(to: inode.content.count / 2)
-    try finish(dies)
-    // Not a file's sync, which may fail: the failure would stop nobody.
+    try finish(crashes)
+    // Bypass `SimulatedFile.sync`: an injected sync failure would be consumed here without stopping
+    // the node.
     try finish(try step())
-    if !lies, !liesInSecret { inode.sync() }
+    if !ignoresSyncs, !ignoresSyncsUntracked { inode.sync() }
   }
 
-  func freeSpace() throws(FileFault) -> Int {
-    try refuseIfDown()
+  func freeSpace() throws(FileSystemError) -> Int {
+    try rejectIfDown()
     return capacity == .max ? 1 << 40 : max(0, capacity - used)
   }
 
@@ -229,15 +231,15 @@ final class SimulatedDisk: FileSystem {
     }
   }
 
-  private func change(removed: String?, added: String?, _ item: Item?) {
-    let change = NameChange(
+  private func change(removed: String?, added: String?, _ item: DirectoryEntry?) {
+    let change = DirectoryChange(
       directory: Self.parent(added ?? removed ?? ""), removed: removed, added: added,
       oldRemoved: removed.flatMap { names[$0] }, oldAdded: added.flatMap { names[$0] }, item: item)
     unsyncedNames.append(change)
     apply(change)
   }
 
-  private func apply(_ change: NameChange) {
+  private func apply(_ change: DirectoryChange) {
     if let removed = change.removed { names[removed] = nil }
     if let added = change.added { names[added] = change.item }
   }

@@ -2,122 +2,124 @@ internal import Determinism
 internal import Faults
 internal import PeerProtocol
 
-/// All connections and wires. It decides what arrives and when; the world carries it out.
+/// Models all peer connections. It decides whether and when a frame arrives, and the caller
+/// schedules the delivery.
 struct SimulatedNetwork {
-  /// What becomes of a frame.
-  enum Fate {
-    /// It arrives at this time, and perhaps once more.
-    case arrives(Instant, again: Instant?)
+  enum SendOutcome {
+    /// The frame arrives at this time, possibly with a duplicate.
+    case arrives(Instant, duplicateAt: Instant?)
     case lost
-    /// It waits at the sender until the clog ends.
-    case waits
-    /// There is no connection: the sender knows that it will not arrive.
-    case refused
-    /// It is lost on a stream, which breaks for it at that time.
+    /// The frame is queued at the sender until the stall ends.
+    case queued
+    /// There is no connection, so the send fails immediately.
+    case notConnected
+    /// The frame is lost on a stream, which breaks at the given time.
     case breaks(Instant)
   }
 
   private let count: Int
-  private var swarm: Swarm
-  private var connections: [Connection]
-  var dice: Dice
+  private var parameters: SwarmConfiguration
+  private var connections: [SimulatedConnection]
+  var random: SeededRandom
   private(set) var counts = FaultCounts()
 
-  init(_ swarm: Swarm, _ dice: Dice) {
-    self.swarm = swarm
-    self.dice = dice
-    count = swarm.nodes + swarm.spares
-    connections = Array(repeating: Connection(), count: count * count)
+  init(_ parameters: SwarmConfiguration, _ random: SeededRandom) {
+    self.parameters = parameters
+    self.random = random
+    count = parameters.nodes + parameters.spares
+    connections = Array(repeating: SimulatedConnection(), count: count * count)
   }
 
-  subscript(from: Int, to: Int) -> Connection {
+  subscript(from: Int, to: Int) -> SimulatedConnection {
     get { connections[from * count + to] }
     _modify { yield &connections[from * count + to] }
   }
 
-  /// A delay of one way: least + something around the mean, and sometimes far more.
+  /// A random one-way delay: the minimum plus jitter, with occasional large outliers.
   mutating func delay() -> TimeSpan {
-    let spread = swarm.delayMean.nanoseconds
-    var extra = dice.below(spread + 1) + dice.below(spread + 1)
-    if dice.chance(1, in: 100) { extra *= 10 }
-    return swarm.delayLeast + .nanoseconds(extra)
+    let spread = parameters.delayMean.nanoseconds
+    var extra = random.below(spread + 1) + random.below(spread + 1)
+    if random.chance(1, in: 100) { extra *= 10 }
+    return parameters.delayLeast + .nanoseconds(extra)
   }
 
-  mutating func send(_ frame: PeerFrame, from: Int, to: Int, at now: Instant) -> Fate {
-    let place = from * count + to
-    guard connections[place].isUp else { return .refused }
-    if let until = connections[place].cloggedUntil, until > now {
-      if frame.frameClass == .call { return .waits }
-      // What a full socket buffer does to small messages: late, or not at all.
-      return dice.chance(1, in: 2) ? .lost : .arrives(until + delay(), again: nil)
+  mutating func send(_ frame: PeerFrame, from: Int, to: Int, at now: Instant) -> SendOutcome {
+    let index = from * count + to
+    guard connections[index].isUp else { return .notConnected }
+    if let until = connections[index].stalledUntil, until > now {
+      if frame.frameClass == .call { return .queued }
+      // As with a full socket buffer, the message is delayed or dropped.
+      return random.chance(1, in: 2) ? .lost : .arrives(until + delay(), duplicateAt: nil)
     }
-    if frame.frameClass == .call { return sendCall(place, now) }
-    if connections[place].isCut { return .lost }
-    if dice.chance(swarm.lossPerMille, in: 1000) {
+    if frame.frameClass == .call { return sendCall(index, now) }
+    if connections[index].isPartitioned { return .lost }
+    if random.chance(parameters.lossPerMille, in: 1000) {
       counts.add(.loss)
       return .lost
     }
     var arrival = now + delay()
-    if arrival < connections[place].lastArrival {
-      if swarm.reorders {
+    if arrival < connections[index].lastArrival {
+      if parameters.reorders {
         counts.add(.reordering)
       } else {
-        arrival = connections[place].lastArrival
+        arrival = connections[index].lastArrival
       }
     } else {
-      connections[place].lastArrival = arrival
+      connections[index].lastArrival = arrival
     }
-    guard dice.chance(swarm.copyPerMille, in: 1000) else { return .arrives(arrival, again: nil) }
+    guard random.chance(parameters.copyPerMille, in: 1000) else {
+      return .arrives(arrival, duplicateAt: nil)
+    }
     counts.add(.copy)
-    return .arrives(arrival, again: now + delay() + delay())
+    return .arrives(arrival, duplicateAt: now + delay() + delay())
   }
 
-  // Calls travel on a stream: in order, once, or the stream breaks. TCP repeats what the wire
-  // loses; only a wire that stays dead breaks it, so a call is lost a hundred times less often than
-  // a message.
-  private mutating func sendCall(_ place: Int, _ now: Instant) -> Fate {
-    if connections[place].isCut || dice.chance(swarm.lossPerMille, in: 100_000) {
-      guard !connections[place].isBreaking else { return .lost }
-      connections[place].isBreaking = true
-      return .breaks(now + dice.span(from: .milliseconds(100), to: .milliseconds(2000)))
+  // Calls use a stream: they arrive once and in order, or the stream breaks. TCP retransmits lost
+  // packets, so calls are lost 100 times less often than Raft messages.
+  private mutating func sendCall(_ index: Int, _ now: Instant) -> SendOutcome {
+    if connections[index].isPartitioned || random.chance(parameters.lossPerMille, in: 100_000) {
+      guard !connections[index].isBreaking else { return .lost }
+      connections[index].isBreaking = true
+      return .breaks(now + random.span(from: .milliseconds(100), to: .milliseconds(2000)))
     }
-    guard !connections[place].isBreaking else { return .lost }
-    let arrival = max(now + delay(), connections[place].lastArrival)
-    connections[place].lastArrival = arrival
-    return .arrives(arrival, again: nil)
+    guard !connections[index].isBreaking else { return .lost }
+    let arrival = max(now + delay(), connections[index].lastArrival)
+    connections[index].lastArrival = arrival
+    return .arrives(arrival, duplicateAt: nil)
   }
 
-  /// Ends the connection; what waited on it comes back.
-  mutating func sever(from: Int, to: Int) -> [PeerFrame] {
-    let place = from * count + to
-    connections[place].generation += 1
-    connections[place].isUp = false
-    connections[place].isBreaking = false
-    defer { connections[place].waiting = [] }
-    return connections[place].waiting
+  /// Closes the connection and returns its unsent frames.
+  mutating func disconnect(from: Int, to: Int) -> [PeerFrame] {
+    let index = from * count + to
+    connections[index].generation += 1
+    connections[index].isUp = false
+    connections[index].isBreaking = false
+    defer { connections[index].waiting = [] }
+    return connections[index].waiting
   }
 
-  /// The longest pause before a connection is tried again.
-  var redialMost: TimeSpan { swarm.redialMost }
+  var maxRedialDelay: TimeSpan { parameters.redialMost }
 
-  /// Which of the connections that followed each other on this path is up, or was last.
+  /// The generation of the current or most recent connection on this path.
   func generation(_ from: Int, _ to: Int) -> UInt64 { connections[from * count + to].generation }
 
-  /// Whether the two ends can shake hands now.
-  func canConnect(_ from: Int, _ to: Int) -> Bool { !self[from, to].isCut && !self[to, from].isCut }
-
-  /// Every wire works and is quick; the delays are those of one switch from now on.
-  mutating func healForGood() {
-    swarm.delayLeast = .microseconds(100)
-    swarm.delayMean = .milliseconds(1)
-    swarm.lossPerMille = 0
-    swarm.copyPerMille = 0
-    swarm.redialMost = .milliseconds(100)
-    healCuts()
-    for place in connections.indices { connections[place].cloggedUntil = nil }
+  /// Whether a handshake is possible, which needs both directions.
+  func canConnect(_ from: Int, _ to: Int) -> Bool {
+    !self[from, to].isPartitioned && !self[to, from].isPartitioned
   }
 
-  mutating func healCuts() {
-    for place in connections.indices { connections[place].isCut = false }
+  /// Ends all network faults and switches to LAN latency for the rest of the run.
+  mutating func healPermanently() {
+    parameters.delayLeast = .microseconds(100)
+    parameters.delayMean = .milliseconds(1)
+    parameters.lossPerMille = 0
+    parameters.copyPerMille = 0
+    parameters.redialMost = .milliseconds(100)
+    healPartitions()
+    for index in connections.indices { connections[index].stalledUntil = nil }
+  }
+
+  mutating func healPartitions() {
+    for index in connections.indices { connections[index].isPartitioned = false }
   }
 }

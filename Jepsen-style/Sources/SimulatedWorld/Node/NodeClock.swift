@@ -1,28 +1,28 @@
 internal import Determinism
 internal import RaftTypes
 
-/// The two clocks of one machine.
+/// The boot clock and wall clock of a simulated machine.
 ///
-/// The boot clock never falls and runs at most `drift` fast or slow. The wall clock may jump:
-/// entries carry it, nothing decides by it.
+/// The boot clock is monotonic but drifts. The wall clock may jump, and is only used to timestamp
+/// entries.
 struct NodeClock {
-  /// Parts per million by which the boot clock is fast; negative: slow.
+  /// The boot clock's drift in parts per million. Positive is fast.
   let drift: Int64
-  /// What the boot clock showed when the world began.
+  /// The boot clock's value at the start of the simulation, in nanoseconds.
   let origin: UInt64
-  /// The wall clock minus the world's time, in milliseconds.
+  /// The wall clock minus simulation time, in milliseconds.
   var wallOffset: Int64
 
   private static let million: Int64 = 1_000_000
 
-  /// The boot clock at a time of the world.
+  /// Converts simulation time to boot clock time.
   func local(_ now: Instant) -> Instant {
     let elapsed = Int64(clamping: now.nanoseconds)
     return Instant(nanoseconds: origin + UInt64(elapsed + elapsed * drift / Self.million))
   }
 
-  /// The first time of the world at which the boot clock shows at least `instant`.
-  func world(_ instant: Instant) -> Instant {
+  /// The earliest simulation time at which the boot clock reaches `instant`.
+  func simulationTime(_ instant: Instant) -> Instant {
     guard instant.nanoseconds > origin else { return Instant(nanoseconds: 0) }
     guard instant < .distantFuture else { return .distantFuture }
     let wanted = Int64(clamping: instant.nanoseconds - origin)

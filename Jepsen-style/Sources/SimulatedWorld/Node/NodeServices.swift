@@ -6,7 +6,7 @@ internal import KeyValueStore
 internal import RaftTypes
 internal import Replica
 
-/// The production services of one simulated process, on its clock and in front of its replica.
+/// Runs the production API services for one simulated process, using its clock and replica.
 final class NodeServices: ServiceEnvironment, AuditSink {
   let port: ReplicaPort
   private var lastAudited: AuditEvent?
@@ -17,18 +17,18 @@ final class NodeServices: ServiceEnvironment, AuditSink {
   private var lastTimer: UInt64 = 0
   private var layers: (direct: Services, inspected: Services)?
   private let authenticator = NameAuthenticator()
-  private unowned let world: World
+  private unowned let world: SimulatedCluster
   private unowned let node: SimulatedNode
 
-  init(of node: SimulatedNode, in world: World) {
+  init(of node: SimulatedNode, in world: SimulatedCluster) {
     (self.node, self.world) = (node, world)
     port = ReplicaPort(node: node.id)
-    port.send = { [unowned world, unowned node] in world.offer($0, to: node) }
-    let inspected = Services(port: InspectedPort(port, world), environment: self)
+    port.send = { [unowned world, unowned node] in world.enqueue($0, to: node) }
+    let inspected = Services(port: ResponseCheckingPort(port, world), environment: self)
     inspected.authenticator = authenticator
     let direct = Services(port: port, environment: self)
-    // One node in each cluster, because every audited write is decoded.
-    if node.place == 0 { direct.audit = self }
+    // Audit only one node per cluster, because decoding every write is slow.
+    if node.nodeIndex == 0 { direct.audit = self }
     layers = (direct, inspected)
   }
 
@@ -44,14 +44,14 @@ final class NodeServices: ServiceEnvironment, AuditSink {
 
   var openContexts: Int { layers.map { $0.direct.openContexts + $0.inspected.openContexts } ?? 0 }
 
-  func follow(_ rights: RightsTable) {
-    authenticator.update(rights)
-    layers?.inspected.requiresAuthentication = rights.isEnabled
+  func updatePermissions(_ permissions: AuthTable) {
+    authenticator.update(permissions)
+    layers?.inspected.requiresAuthentication = permissions.isEnabled
   }
 
   /// - Parameters:
-  ///   - connection: names it for `hangUp`; nil if it ends with its response.
-  ///   - inspected: for a request whose client never sees the responses to its single calls.
+  ///   - connection: The ID to pass to `hangUp`, or nil if the request ends with its response.
+  ///   - inspected: Whether to check the responses to internal calls, which the client never sees.
   func open(
     _ connection: UInt64?, as caller: Caller?, timeout: TimeSpan, inspected: Bool = false
   ) -> RequestContext? {
@@ -80,26 +80,27 @@ final class NodeServices: ServiceEnvironment, AuditSink {
     guard layers != nil else { return {} }
     lastTimer += 1
     timers[lastTimer] = body
-    world.agenda.add(
-      .serviceTimer(node.place, life: node.life, lastTimer), at: node.clock.world(now + delay))
+    world.eventQueue.add(
+      .serviceTimer(node.nodeIndex, runID: node.runID, lastTimer),
+      at: node.clock.simulationTime(now + delay))
     return { [weak self, timer = lastTimer] in self?.timers[timer] = nil }
   }
 
-  func randomNumber() -> UInt64 { world.clientDice.next() }
+  func randomNumber() -> UInt64 { world.clientRandom.next() }
 }
 
-/// Takes the name in a certificate for a user, if the node knows that user.
+/// Authenticates a certificate by its name alone, if that user exists.
 private final class NameAuthenticator: Authenticator {
-  private var rights: RightsTable?
+  private var permissions: AuthTable?
   private(set) var generation: UInt64 = 0
 
-  func update(_ rights: RightsTable) {
-    self.rights = rights
+  func update(_ permissions: AuthTable) {
+    self.permissions = permissions
     generation += 1
   }
 
   func identify(
-    _ credential: Credential, isWanted: @escaping () -> Bool,
+    _ credential: Credential, isStillNeeded isWanted: @escaping () -> Bool,
     _ completion: @escaping Completion<Caller>
   ) {
     guard let name = claimedUser(in: credential), hasUser(name) else {
@@ -109,18 +110,18 @@ private final class NameAuthenticator: Authenticator {
   }
 
   func logIn(
-    _ user: String, password: Bytes, isWanted: @escaping () -> Bool,
+    _ user: String, password: Bytes, isStillNeeded isWanted: @escaping () -> Bool,
     _ completion: @escaping Completion<AccessToken>
   ) { preconditionFailure("simulated clients have no passwords") }
 
   func hash(
-    _ password: Bytes, isWanted: @escaping () -> Bool,
+    _ password: Bytes, isStillNeeded isWanted: @escaping () -> Bool,
     _ completion: @escaping Completion<PasswordRecord>
   ) { preconditionFailure("simulated clients have no passwords") }
 
-  func isRoot(_ caller: Caller) -> Bool { rights?.isRoot(caller) ?? false }
+  func isRoot(_ caller: Caller) -> Bool { permissions?.isRoot(caller) ?? false }
 
-  func hasUser(_ name: String) -> Bool { rights?.entry(of: name) != nil }
+  func hasUser(_ name: String) -> Bool { permissions?.entry(of: name) != nil }
 
   func claimedUser(in credential: Credential) -> String? {
     if case .certificate(let name) = credential { name } else { nil }

@@ -5,66 +5,65 @@ internal import Replica
 internal import VirtualIP
 internal import WriteAheadLog
 
-/// A machine: its disk and clocks live on when the process on it dies.
+/// A simulated host. Its disk and clocks outlive its process.
 final class SimulatedNode {
-  let place: Int
+  let nodeIndex: Int
   let id: NodeID
   let disk: SimulatedDisk
-  /// Names the disk: another one under the same id is another voter.
+  /// Identifies the disk. A different disk under the same node ID counts as a different voter.
   var incarnation: DiskIncarnation
   var clock: NodeClock
   var process: NodeProcess?
-  /// Grows with every start, so that what was meant for an earlier life finds nobody.
-  var life = 0
-  /// The power was lost since the process died.
+  /// Incremented at every start and exit, so that events for an earlier process are ignored.
+  var runID = 0
+  /// Whether the machine has lost power since its last start.
   var lostPower = false
   var pausedUntil: Instant?
-  /// What arrives while the process is frozen.
-  var backlog: [Event] = []
+  /// Events deferred while the process is suspended.
+  var backlog: [SimulationEvent] = []
   var stalledUntil = Instant(nanoseconds: 0)
-  /// What the disk has promised to keep, over all lives.
+  /// The last synced log position, which must survive restarts.
   var synced = LogPosition.origin
-  /// Writes under way when the process died began to replace the log from here on: the new log may
-  /// be there or the old one.
+  /// The first index that was being overwritten when the process crashed. Recovery may find either
+  /// the old or the new entries.
   private(set) var replacedFrom: LogIndex?
-  var ballot = Ballot.blank
-  /// Whom it voted for in each term, over all lives: one candidate (pitfall 2).
+  var hardState = HardState.blank
+  /// The node's vote in each term, across restarts. It must never vote twice in a term (pitfall 2).
   var votes = SortedMap<Term, NodeID>()
-  /// On what terms its machine may hold the address; nil: by a socket of loopback.
-  var terms: AddressTerms?
-  /// The claim that its guard works on.
+  /// The host's VIP fencing parameters, or nil if the VIP is a loopback socket.
+  var terms: AddressLeasePolicy?
+  /// The term of the VIP claim that the guard is processing.
   var claimed: Term?
-  /// How much it said it holds, to the leader of each term, over all lives.
+  /// The highest index acknowledged to each term's leader, across restarts.
   var acknowledged = SortedMap<Term, LogIndex>()
-  /// Whom it heard, over all lives.
-  var hearing = Hearing()
-  /// How it named the calls that it forwarded, and in which life.
+  var contacts = PeerContactTracker()
+  /// Maps the ID of each forwarded call to the process run that used it.
   var forwarded: [UInt64: Int] = [:]
-  /// The newest state that it has offered to clients, over all process runs and disks.
+  /// The highest applied index exposed to clients, across restarts and disk replacements.
   var served = LogIndex.zero
-  /// Since when it has been dead or frozen.
-  var silentSince: Instant?
-  /// It stays dead.
-  var isGone = false
-  /// How it will die when storage is next in the middle of something.
-  var doom: Death?
-  /// What will have happened to its disk when it comes back.
-  var pendingDecay: [Decay] = []
-  /// The disk forgot what it said it kept: only an empty one may take its place.
+  /// When the process crashed or was suspended, or nil if it is running.
+  var unresponsiveSince: Instant?
+  var isPermanentlyDown = false
+  /// A crash to inject during the next storage operation.
+  var pendingCrash: CrashKind?
+  /// Disk corruption to apply at the next start.
+  var pendingCorruption: [SectorCorruption] = []
+  /// Whether the disk lost synced data, and so must be replaced with an empty one.
   var mustReplaceDisk = false
-  /// Where its log ended when an older copy of its directory was put back; nil: none was, or the
-  /// disk goes on under another name since.
-  private(set) var forgotten: LogPosition?
-  /// The configuration it had in force when it died.
-  var lastConfiguration: Configuration?
-  /// The highest level that its program understands; another one comes with the next start.
-  var program = Level.newest
-  var nextProgram: Level?
-  /// What an operator copied before one of its starts.
-  var backup: Backup?
+  /// The end of the log before an older data directory was restored. Nil if none was, or the disk
+  /// has a new incarnation since.
+  private(set) var logEndBeforeRollback: LogPosition?
+  /// The configuration in effect when the process last exited.
+  var lastConfiguration: IndexedMembership?
+  /// The highest feature level that the node's binary supports. An upgrade takes effect at the next
+  /// start.
+  var supportedLevel = FeatureLevel.newest
+  var nextSupportedLevel: FeatureLevel?
+  /// A copy of the data directory, taken at an earlier start.
+  var backup: DataDirectoryBackup?
 
-  init(place: Int, id: NodeID, clock: NodeClock, disk: SimulatedDisk) {
-    self.place = place
+  init(nodeIndex: Int, id: NodeID, clock: NodeClock, disk: SimulatedDisk) {
+    self.nodeIndex = nodeIndex
     self.id = id
     self.clock = clock
     self.disk = disk
@@ -73,95 +72,93 @@ final class SimulatedNode {
 
   var isUp: Bool { process != nil }
 
-  /// Whether its disk lacks what it once promised to keep, and still has its old name.
-  var isOldCopy: Bool {
-    guard let forgotten else { return false }
-    return (process?.storage.synced ?? synced) < forgotten
+  /// Whether the disk lacks entries that it once synced, but still has the same incarnation.
+  var isRolledBack: Bool {
+    guard let logEndBeforeRollback else { return false }
+    return (process?.storage.synced ?? synced) < logEndBeforeRollback
   }
 
-  /// Where its log ends.
-  var end: LogPosition { process?.view.last ?? .origin }
+  var logEnd: LogPosition { process?.view.last ?? .origin }
 
-  /// Whether a crash may show another log at this index than the one that was synced.
+  /// Whether the synced entry at this index may be overwritten after a crash.
   func isReplacing(_ index: LogIndex) -> Bool {
     let first = min(replacedFrom ?? LogIndex(.max), process?.storage.replacing ?? LogIndex(.max))
     return first <= index
   }
 
-  /// The disk is gone with all that it promised.
-  func forgetEverything() {
+  /// Clears the durability expectations after the disk is replaced.
+  func resetDurableState() {
     synced = .origin
     replacedFrom = nil
-    ballot = .blank
+    hardState = .blank
     lastConfiguration = nil
-    forgotten = nil
+    logEndBeforeRollback = nil
   }
 
-  /// The disk holds again what it held when the copy was made, and no more what it `had`.
-  func goBack(to backup: Backup, from had: LogPosition) {
-    forgotten = max(had, forgotten ?? had)
+  /// Resets the durability expectations to those of a restored backup.
+  func rollBack(to backup: DataDirectoryBackup, from logEnd: LogPosition) {
+    logEndBeforeRollback = max(logEnd, logEndBeforeRollback ?? logEnd)
     synced = backup.synced
     replacedFrom = nil
-    ballot = backup.ballot
+    hardState = backup.hardState
     votes = SortedMap()
     acknowledged = SortedMap()
   }
 
   /// The process died while the log was being replaced from `index` on.
-  func forgives(_ index: LogIndex?) {
+  func recordInterruptedOverwrite(_ index: LogIndex?) {
     guard let index else { return }
     replacedFrom = min(index, replacedFrom ?? index)
   }
 
-  /// Whether a log that ends there has kept all that was synced.
-  func hasKept(_ last: LogPosition) -> Bool {
+  /// Whether a recovered log ending at `last` has every synced entry, apart from those being
+  /// overwritten.
+  func preservesSyncedEntries(_ last: LogPosition) -> Bool {
     if last >= synced { return true }
     guard let replacedFrom else { return false }
     return replacedFrom <= synced.index && last.index >= replacedFrom.previous
   }
 
-  /// What recovery found is what the disk keeps from now on.
-  func recovered(_ last: LogPosition, _ ballot: Ballot) {
+  /// Records the recovered state as the new durable baseline.
+  func recordRecovery(_ last: LogPosition, _ hardState: HardState) {
     synced = last
     replacedFrom = nil
-    self.ballot = ballot
+    self.hardState = hardState
   }
 }
 
-/// One life of a node's process: the production replica, and what stands around it.
+/// One run of a node's process: the production replica with simulated storage and services.
 final class NodeProcess {
   var replica: Replica
-  let storage: StorageUnit
-  let snapshots: SnapshotUnit
+  let storage: SimulatedStorageWorker
+  let snapshots: SimulatedSnapshotWorker
   let services: NodeServices
-  /// What is being done beside the log for it.
-  var spareOrder: SpareOrder?
+  /// The spare segment job running in the background, if any.
+  var spareSegmentJob: SpareSegmentJob?
   var inputs: [ReplicaInput] = []
   var timerAt = Instant.distantFuture
-  /// When the timer woke it last, and how often before at the same instant.
-  var lastWaking = Instant.distantFuture
-  var wakings = 0
-  /// The replica as its last turn left it.
-  var view: NodeView
-  /// What was in force when its last turn ended.
-  var configuration: Configuration?
-  /// Where snapshots stood that it found damaged when it started; they still name who belongs to
-  /// the cluster.
+  /// When the timer last fired. `wakeupCount` counts repeats at that instant, to detect busy loops.
+  var lastWakeup = Instant.distantFuture
+  var wakeupCount = 0
+  /// The replica's state after its last iteration.
+  var view: ObservedNodeState
+  /// The configuration in effect after the last iteration.
+  var configuration: IndexedMembership?
+  /// The indexes of snapshots found damaged at startup. They still supply the membership.
   var damagedSnapshots: [LogIndex] = []
-  /// Whom its connections may lead to, as the replica last said.
+  /// The allowed peers, as last reported by the replica.
   var peers: PeerSet?
   /// `SimulatedNode.served` at the start of this process.
   var servedBeforeStart = LogIndex.zero
-  /// Since when its memory is used up.
-  var shortSince: Instant?
-  /// What others denied to it, and what of its log is void therefore.
-  var denials = Denials()
+  var outOfMemorySince: Instant?
+  var truncationChecker = LogTruncationChecker()
 
   init(
-    _ replica: Replica, _ storage: StorageUnit, _ snapshots: SnapshotUnit, _ services: NodeServices
+    _ replica: Replica, _ storage: SimulatedStorageWorker, _ snapshots: SimulatedSnapshotWorker,
+    _ services: NodeServices
   ) {
     var replica = replica
-    view = NodeView(&replica, nextDeadline: Instant(nanoseconds: 0))
+    view = ObservedNodeState(&replica, nextDeadline: Instant(nanoseconds: 0))
     self.replica = replica
     self.storage = storage
     self.snapshots = snapshots

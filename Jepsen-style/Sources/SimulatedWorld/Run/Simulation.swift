@@ -2,67 +2,67 @@ internal import Determinism
 public import Faults
 public import Histories
 
-/// Runs one seed from its first event to its verdict.
+/// One deterministic cluster simulation, defined by a seed.
 public struct Simulation: Hashable, Sendable {
-  /// What came out.
+  /// The result of a simulation run.
   public struct Report: Sendable {
-    /// A hash over everything that happened: equal for equal seeds, in every build.
+    /// A hash of all events. Equal for equal seeds, in every build.
     public let hash: UInt64
-    /// What must not have happened, if it did.
-    public let violation: Violation?
-    public let tally: Tally
-    /// What the clients of the registers saw, for other checkers.
+    /// The violated invariant, or nil if the run passed.
+    public let violation: SimulationViolation?
+    public let tally: SimulationStatistics
+    /// The history of register operations, for external checkers.
     public let registers: [HistoryEvent]
-    /// What the clients of the lists saw.
+    /// The history of list-append transactions.
     public let lists: [HistoryEvent]
   }
 
   public let seed: UInt64
   public internal(set) var nodes: Int
-  public let profile: Profile
-  /// What is left out.
-  public var reduction = Reduction()
-  /// Every disk says that it synced and did not: the harness must notice.
-  var disksLie = false
-  /// No machine's kernel ever ends a hold of the address: the harness must notice, unless it is
-  /// told to look on, to see what two holders do to the data.
-  var gatesStayOpen = false
-  var toleratesHolders = false
+  public let profile: FaultProfile
+  /// The parts of the run to omit when minimizing a failure.
+  public var reduction = SimulationReduction()
+  /// A negative control: all disks ignore syncs, which the checks must detect.
+  var disksIgnoreSyncs = false
+  /// A negative control: kernels never expire the VIP. The checks must detect this, unless
+  /// `allowsMultipleHolders` is set to test its effect on the data.
+  var fencesStayOpen = false
+  var allowsMultipleHolders = false
 
-  /// - Parameter nodes: voters; nil: 3, 5 or 7, as the seed has it.
-  public init(seed: UInt64, nodes: Int? = nil, profile: Profile = .swarm) {
+  /// - Parameter nodes: The number of voters. If nil, the seed selects 3, 5 or 7.
+  public init(seed: UInt64, nodes: Int? = nil, profile: FaultProfile = .swarm) {
     self.seed = seed
     self.profile = profile
-    var dice = Dice(seed: seed)
-    self.nodes = nodes ?? [3, 3, 5, 7].pick(&dice)
+    var random = SeededRandom(seed: seed)
+    self.nodes = nodes ?? [3, 3, 5, 7].pick(&random)
   }
 
-  /// The line that runs this seed again.
+  /// The command line that reproduces this run.
   public var replay: String {
     (["faultlab replay \(seed) --nodes \(nodes) --profile \(profile.rawValue)"]
       + reduction.arguments).joined(separator: " ")
   }
 
-  /// Runs it.
-  /// - Parameter tell: hears one line an event; Legend.md explains them.
+  /// Runs the simulation.
+  /// - Parameter tell: Receives one trace line per event, as described in Legend.md.
   public func run(tell: ((String) -> Void)? = nil) -> Report {
-    var dice = Dice(seed: seed ^ 0x5157_4f49_4e00)
-    var swarm = Swarm(profile, nodes: nodes, &dice)
-    // That control is about the cluster's own address.
-    if gatesStayOpen { swarm.services = 0 }
-    swarm.nodes = nodes
-    reduction.apply(to: &swarm)
-    do throws(Violation) {
-      let world = try World(swarm, &dice, tell: tell)
+    var random = SeededRandom(seed: seed ^ 0x5157_4f49_4e00)
+    var parameters = SwarmConfiguration(profile, nodes: nodes, &random)
+    // This negative control covers only the cluster VIP, not service addresses.
+    if fencesStayOpen { parameters.services = 0 }
+    parameters.nodes = nodes
+    reduction.apply(to: &parameters)
+    do throws(SimulationViolation) {
+      let world = try SimulatedCluster(parameters, &random, trace: tell)
       world.reduction = reduction
-      for node in world.nodes { node.disk.liesInSecret = disksLie }
-      world.gatesStayOpen = gatesStayOpen
-      world.toleratesHolders = toleratesHolders
-      var violation: Violation?
-      do throws(Violation) {
-        try world.turnAll()
+      for node in world.nodes { node.disk.ignoresSyncsUntracked = disksIgnoreSyncs }
+      world.fencesStayOpen = fencesStayOpen
+      world.allowsMultipleHolders = allowsMultipleHolders
+      var violation: SimulationViolation?
+      do throws(SimulationViolation) {
+        try world.runReadyNodes()
         try world.runSafetyPhase()
-        try world.runOfficePhase()
+        try world.runStableLeaderPhase()
         try world.runLivenessPhase()
       } catch {
         violation = error
@@ -71,22 +71,22 @@ public struct Simulation: Hashable, Sendable {
       return report(world, violation)
     } catch {
       return Report(
-        hash: 0, violation: error, tally: Tally(), registers: [], lists: [])
+        hash: 0, violation: error, tally: SimulationStatistics(), registers: [], lists: [])
     }
   }
 
-  private func report(_ world: World, _ violation: Violation?) -> Report {
-    var tally = world.tally
-    tally.events = world.transcript.events
-    tally.elections = world.oracle.elections
-    tally.addressMoves = world.segment.changes
-    tally.serviceMoves = world.serviceSegment.moves
-    tally.unitStarts = world.units.moves
-    tally.simulated = world.now.nanoseconds
-    tally.faults += world.network.counts
-    for node in world.nodes { tally.faults += node.disk.counts }
+  private func report(_ world: SimulatedCluster, _ violation: SimulationViolation?) -> Report {
+    var statistics = world.statistics
+    statistics.events = world.transcript.events
+    statistics.elections = world.oracle.elections
+    statistics.addressMoves = world.segment.changes
+    statistics.serviceMoves = world.serviceSegment.moves
+    statistics.unitStarts = world.units.moves
+    statistics.simulated = world.now.nanoseconds
+    statistics.faults += world.network.counts
+    for node in world.nodes { statistics.faults += node.disk.counts }
     return Report(
-      hash: world.transcript.hash, violation: violation, tally: tally,
+      hash: world.transcript.hash, violation: violation, tally: statistics,
       registers: world.registers.events, lists: world.lists.events)
   }
 }

@@ -1,17 +1,17 @@
 package import BinaryCodec
 internal import ClientProtocol
 
-/// Where audit events go.
+/// A destination for audit events.
 package protocol AuditSink: AnyObject {
   func record(_ event: AuditEvent)
 }
 
 /// A change or a denied attempt. It holds no value, password, token or web session ID.
 package struct AuditEvent: Hashable, Sendable {
-  /// Nil: unauthenticated, or unknown.
+  /// Nil if the caller is unauthenticated or is not a known user.
   package let user: String?
   package let action: String
-  /// What the action applies to, other than keys: a lease, a member, an address.
+  /// The target of the action, other than keys: a lease, a member or an address.
   package private(set) var detail: String?
   /// A range appears as its start and its end.
   package private(set) var keys: [Bytes] = []
@@ -30,7 +30,7 @@ package struct AuditEvent: Hashable, Sendable {
     var result: CommandResult.Outcome?
     if case .failed(let failure) = response { error = failure }
     if case .written(let written) = response { result = written.outcome }
-    if case .refused(let refusal)? = result { error = ClientError(refusal) }
+    if case .refused(let rejection)? = result { error = ClientError(rejection) }
     let isDenied = error?.isDenial == true
     if let error, result == nil, error.outcome == .notApplied, error.retryable { return nil }
     let subject = AuditSubject(call.request, result, isDenied: isDenied)

@@ -2,7 +2,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import RaftTypes
 
-/// What a request is about, in the terms of the audit log.
+/// The action and target of a request, as recorded in the audit log.
 struct AuditSubject {
   var action = "status"
   var detail: String?
@@ -15,9 +15,9 @@ struct AuditSubject {
       guard let operation = (try? Command(decoding: bytes))?.operation else { return }
       describe(operation, result, isDenied: isDenied)
     case .read(let query, _), .awaitChange(let query, _):
-      (action, keys) = ("read", query.range.ends)
-    case .watch(let query): (action, keys) = ("watch", query.range.ends)
-    case .examine(.keys(let named), _): (action, keys) = ("read", named)
+      (action, keys) = ("read", query.range.bounds)
+    case .watch(let query): (action, keys) = ("watch", query.range.bounds)
+    case .examine(.keys(let requestedKeys), _): (action, keys) = ("read", requestedKeys)
     case .examine(.lease(let lease, _), _): (action, detail) = ("look", "lease \(lease.number)")
     case .examine(.leases, _): (action, detail) = ("look", "all leases")
     case .examine: action = "look"
@@ -53,10 +53,10 @@ struct AuditSubject {
     isChange = !keys.isEmpty
   }
 
-  private mutating func collectPermission(of change: RightsChange) {
-    if case .forbid(_, let range) = change { keys += range.ends }
+  private mutating func collectPermission(of change: AuthChange) {
+    if case .forbid(_, let range) = change { keys += range.bounds }
     guard case .permit(_, let permission) = change else { return }
-    keys += permission.range.ends
+    keys += permission.range.bounds
     detail = (permission.access.reads ? "read" : "") + (permission.access.writes ? "write" : "")
   }
 
@@ -70,12 +70,12 @@ struct AuditSubject {
     }
   }
 
-  /// - Returns: false, to see every access.
+  /// - Returns: Always false, so that `hasAccess` visits every access.
   private mutating func collect(_ access: Command.Operation.Access, includingReads: Bool) -> Bool {
     switch access {
     case .put(let key): keys.append(key)
-    case .delete(let range): keys += range.ends
-    case .read(let range): if includingReads { keys += range.ends }
+    case .delete(let range): keys += range.bounds
+    case .read(let range): if includingReads { keys += range.bounds }
     case .release(let lock): keys.append(lock.name)
     case .lease, .cluster: break
     }
@@ -84,11 +84,11 @@ struct AuditSubject {
 }
 
 extension KeyRange {
-  fileprivate var ends: [Bytes] {
+  fileprivate var bounds: [Bytes] {
     switch end {
     case .single: [start]
     case .before(let end): [start, end]
-    // As in etcd's API.
+    // As in etcd's API, a range end of one zero byte means unbounded.
     case .unbounded: [start, [0]]
     }
   }
@@ -118,12 +118,12 @@ extension MembershipChange {
     case .demote(let node): "demote node \(node.number)"
     case .remove(let node): "remove node \(node.number)"
     case .replace(let node, let member): "replace node \(node.number) by node \(member.id.number)"
-    case .move(let places): "readdress" + places.map { " node \($0.id.number)" }.joined()
+    case .move(let endpoints): "readdress" + endpoints.map { " node \($0.id.number)" }.joined()
     }
   }
 }
 
-extension RightsChange {
+extension AuthChange {
   fileprivate var auditAction: String {
     switch self {
     case .enable: "have users sign in"

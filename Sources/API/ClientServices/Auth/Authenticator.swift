@@ -1,11 +1,11 @@
 package import BinaryCodec
 package import ClientProtocol
 
-/// What a client presents to prove who it is. Boxed, because most requests have none.
+/// A client's proof of identity. Indirect to keep requests small, because most have no credential.
 package indirect enum Credential: Hashable, Sendable {
   /// `user:password` in base64, as in HTTP Basic.
   case basic(Bytes)
-  /// From a login.
+  /// A token issued by a login.
   case token(Bytes)
   /// The name in a client certificate that TLS has verified.
   case certificate(String)
@@ -23,35 +23,37 @@ package struct AccessToken: Hashable, Sendable {
   }
 }
 
-/// Checks credentials against the users that this node knows; `Services` handles a node that lags.
+/// Checks credentials against this node's copy of the users. `Services` handles the case where that
+/// copy is stale.
 ///
-/// A completion is called once, possibly before the call returns. Hashing a password is slow, so it
-/// may be skipped once `isWanted` returns false.
+/// Each completion is called once, possibly before the method returns. Hashing a password is slow,
+/// so it may be skipped once `isStillNeeded` returns false.
 package protocol Authenticator: AnyObject {
   /// Changes whenever users or roles do.
   var generation: UInt64 { get }
 
   func identify(
-    _ credential: Credential, isWanted: @escaping () -> Bool,
+    _ credential: Credential, isStillNeeded: @escaping () -> Bool,
     _ completion: @escaping Completion<Caller>)
 
   func logIn(
-    _ user: String, password: Bytes, isWanted: @escaping () -> Bool,
+    _ user: String, password: Bytes, isStillNeeded: @escaping () -> Bool,
     _ completion: @escaping Completion<AccessToken>)
 
-  /// What the cluster stores of a new password.
+  /// Derives the verifier to store for a new password.
   func hash(
-    _ password: Bytes, isWanted: @escaping () -> Bool,
+    _ password: Bytes, isStillNeeded: @escaping () -> Bool,
     _ completion: @escaping Completion<PasswordRecord>)
 
   func isRoot(_ caller: Caller) -> Bool
 
   func hasUser(_ name: String) -> Bool
 
-  /// The user's stored password and its number (`UserView.password`); nil if there is none.
+  /// Returns the user's password verifier and its version (`UserView.password`), or nil if there is
+  /// none.
   func password(of user: String) -> (record: PasswordRecord, number: UInt64)?
 
-  /// The user that a credential claims to be of, unverified.
+  /// Returns the user name in a credential, without verifying it.
   func claimedUser(in credential: Credential) -> String?
 }
 

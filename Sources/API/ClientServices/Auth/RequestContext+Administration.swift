@@ -6,7 +6,7 @@ package import RaftTypes
 
 // Administrative requests that take more than one step.
 extension RequestContext {
-  /// - Parameter password: nil: the user can authenticate only by certificate.
+  /// - Parameter password: Nil for a user that can authenticate only by certificate.
   package func addUser(
     _ name: String, password: Bytes?, roles: [String], _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
@@ -29,11 +29,11 @@ extension RequestContext {
     rootPassword: Bytes?, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    let root = RightsChange.root
+    let root = AuthChange.root
     var options = options
-    // A retry finds the user root, and sends another command.
+    // Use a fixed fingerprint: a retry finds that root exists and sends a different command.
     options.fingerprint = .rights([.enable])
-    step(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
+    submitStep(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
       guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
       guard rootPassword != nil, !view.users.contains(where: { $0.name == root }) else {
         return self.write(.rights([.enable]), options, completion)
@@ -44,13 +44,13 @@ extension RequestContext {
     }
   }
 
-  /// Applies an operation that names `member`. The state machine does not know the members, and
-  /// would accept a mistyped one.
+  /// Applies an operation after checking that `member` exists. The state machine has no member list
+  /// and would accept a mistyped ID.
   package func changeAddresses(
-    _ operation: ServiceOperation, naming member: NodeID, _ options: WriteOptions,
+    _ operation: ServiceAddressOperation, naming member: NodeID, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    step(.membership, completion) { reply throws(ClientError) in
+    submitStep(.membership, completion) { reply throws(ClientError) in
       guard case .membership(let view) = reply else { throw .unexpectedReply }
       guard view.membership.members[member] != nil else {
         throw .badRequest("node \(member.number) is not a member: see `kvctl member ls`")
@@ -60,13 +60,13 @@ extension RequestContext {
   }
 
   /// Defines a service address, unless the cluster itself uses it.
-  /// - Parameter asksForHookFailure: the request says whether hook failures count. Otherwise they
-  ///   do, where the cluster's level allows it.
+  /// - Parameter specifiesHookFailure: Whether the request sets `hookFailureCounts` explicitly. If
+  ///   not, hook failures count whenever the feature level allows it.
   package func defineAddress(
-    _ service: ServiceAddress, asksForHookFailure: Bool, _ options: WriteOptions,
+    _ service: ServiceAddress, specifiesHookFailure: Bool, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    step(.clusterStatus, completion) { reply throws(ClientError) in
+    submitStep(.clusterStatus, completion) { reply throws(ClientError) in
       guard case .status(let status) = reply else { throw .unexpectedReply }
       var used = status.nodes.flatMap { node in
         [node.clientAddress, node.peerAddress].map { ($0, "an address of node \(node.id.number)") }
@@ -79,8 +79,8 @@ extension RequestContext {
         throw .badRequest("\(address) is \(owner): choose an unused address")
       }
       var service = service
-      if !asksForHookFailure {
-        service.options.hookFailureCounts = service.hook != nil && status.level > Level(3)
+      if !specifiesHookFailure {
+        service.options.hookFailureCounts = service.hook != nil && status.level > FeatureLevel(3)
       }
       self.write(.service(.define(service)), options, completion)
     }
@@ -89,19 +89,22 @@ extension RequestContext {
   private func change(
     withPassword password: Bytes?, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>,
-    _ changes: @escaping (PasswordRecord?) -> [RightsChange]
+    _ changes: @escaping (PasswordRecord?) -> [AuthChange]
   ) {
     var options = options
-    // The record differs with each retry, and the password must not be stored.
+    // Leave the password out of the fingerprint: its salted hash differs on each retry, and the
+    // plaintext must not be stored.
     options.fingerprint = options.fingerprint ?? .rights(changes(nil))
     guard let password else { return write(.rights(changes(nil)), options, completion) }
-    // Before the expensive part.
+    // Validate sizes before the expensive password hashing.
     do throws(ClientError) { try Command.Operation.rights(changes(nil)).checkSizes() } catch {
       return completion(.failure(error))
     }
-    guard let authenticator = services.authenticator else { return completion(.failure(.noUsers)) }
-    let isWanted = { !self.isEnded }
-    authenticator.hash(password, isWanted: isWanted) { result in
+    guard let authenticator = services.authenticator else {
+      return completion(.failure(.usersNotLoaded))
+    }
+    let isStillNeeded = { !self.isEnded }
+    authenticator.hash(password, isStillNeeded: isStillNeeded) { result in
       guard !self.isEnded else { return }
       switch result {
       case .success(let record): self.write(.rights(changes(record)), options, completion)

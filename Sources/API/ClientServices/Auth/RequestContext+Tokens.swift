@@ -5,28 +5,30 @@ extension RequestContext {
   /// Invalidates every login token, and ends every call that was authenticated by a token or a
   /// password. Passwords stay valid.
   ///
-  /// Each stored password is set again, which gives it a new number. That needs no free role and no
-  /// new command, and every release compares the number wherever it checks a permission.
+  /// Each stored password is set again, which gives it a new version. That needs no spare role and
+  /// no new command, and every release compares the version wherever it checks a permission.
   package func revokeTokens(_ completion: @escaping (Result<Void, ClientError>) -> Void) {
-    step(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
+    submitStep(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
       guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
       guard view.isWhole else { throw ClientError(.forbidden(.everything)) }
       let names = view.users.filter { $0.password > 0 }.map(\.name)
       // The caller comes last, because it cannot write afterwards.
-      let own = self.caller?.name
-      let ordered = names.filter { $0 != own } + names.filter { $0 == own }
+      let callerName = self.caller?.name
+      let ordered = names.filter { $0 != callerName } + names.filter { $0 == callerName }
       self.revokeTokens(of: ordered[...], after: view.changes, completion)
     }
   }
 
-  /// - Parameter changes: `RightsView.changes`, as just read linearizably.
+  /// - Parameter changes: `AuthView.changes`, as just read linearizably.
   private func revokeTokens(
     of users: ArraySlice<String>, after changes: UInt64, _ completion: @escaping Completion<Void>
   ) {
     guard !users.isEmpty else { return completion(.success(())) }
-    guard let authenticator = services.authenticator else { return completion(.failure(.noUsers)) }
+    guard let authenticator = services.authenticator else {
+      return completion(.failure(.usersNotLoaded))
+    }
     let batch = users.prefix(Limits.tokensRevokedAtOnce).compactMap { user in
-      authenticator.password(of: user).map { RightsChange.setPassword(user, $0.record) }
+      authenticator.password(of: user).map { AuthChange.setPassword(user, $0.record) }
     }
     write(.rights(batch)) { result in
       if case .failure(let error) = result { return completion(.failure(error)) }

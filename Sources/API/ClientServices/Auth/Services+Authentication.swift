@@ -1,8 +1,8 @@
 package import BinaryCodec
 package import ClientProtocol
 
-/// Who may call a route or method while authentication is enabled. Permissions on keys are checked
-/// later, by the state machine.
+/// The role needed to call a route or method while authentication is enabled. Key permissions are
+/// checked later, by the state machine.
 package enum RequiredRole: Sendable {
   case anonymous
   case user
@@ -10,17 +10,17 @@ package enum RequiredRole: Sendable {
 }
 
 extension Services {
-  /// Finds out who calls, and records a denial in the audit log.
+  /// Authenticates the caller, and records any denial in the audit log.
   /// - Parameters:
-  ///   - action: the route or method, for the audit log.
-  ///   - completion: gets nil if no authentication is needed.
+  ///   - action: The route or method, for the audit log.
+  ///   - completion: Receives nil if no authentication is needed.
   package func authenticate(
     _ credential: Credential?, as role: RequiredRole,
-    action: @escaping @autoclosure () -> String, isWanted: @escaping () -> Bool,
+    action: @escaping @autoclosure () -> String, isStillNeeded: @escaping () -> Bool,
     _ completion: @escaping Completion<Caller?>
   ) {
     guard role != .anonymous else { return completion(.success(nil)) }
-    checkRequirement(expected: credential?.isExplicit == true) { isRequired in
+    checkAuthEnabled(expected: credential?.isExplicit == true) { isRequired in
       guard isRequired else {
         if credential != nil { self.hasIgnoredCredential = true }
         return completion(.success(nil))
@@ -30,7 +30,7 @@ extension Services {
         return completion(.failure(ClientError(.notSignedIn)))
       }
       self.verify(with: authenticator) { (done: @escaping Completion<Caller?>) in
-        authenticator.identify(credential, isWanted: isWanted) { result in
+        authenticator.identify(credential, isStillNeeded: isStillNeeded) { result in
           done(
             result.flatMap {
               role == .user || authenticator.isRoot($0)
@@ -53,15 +53,16 @@ extension Services {
   package func denial(
     of caller: Caller?, as role: RequiredRole, for action: @autoclosure () -> String
   ) -> ClientError? {
-    guard requiresAuthentication, role != .anonymous, let refusal = refusal(of: caller, as: role)
+    guard requiresAuthentication, role != .anonymous,
+      let rejection = rejection(of: caller, as: role)
     else { return nil }
-    let error = ClientError(refusal)
-    guard !isPremature(.failed(error), for: caller) else { return .noUsers }
+    let error = ClientError(rejection)
+    guard !isSpuriousDenial(.failed(error), for: caller) else { return .usersNotLoaded }
     recordDenial(error, of: action(), to: caller?.name)
     return error
   }
 
-  private func refusal(of caller: Caller?, as role: RequiredRole) -> StoreRefusal? {
+  private func rejection(of caller: Caller?, as role: RequiredRole) -> StoreRejection? {
     guard let caller, let authenticator else { return .notSignedIn }
     guard case .user(let name, let password) = caller else { return nil }
     guard authenticator.hasUser(name),
@@ -70,25 +71,26 @@ extension Services {
     return role == .user || authenticator.isRoot(caller) ? nil : .forbidden(.everything)
   }
 
-  /// Whether authentication is enabled. A client that expects it may know of a change that this
-  /// node has yet to apply.
-  package func checkRequirement(expected: Bool, _ completion: @escaping (Bool) -> Void) {
+  /// Determines whether authentication is enabled. If the client expects it to be, this node first
+  /// catches up, because it may not have applied that change yet.
+  package func checkAuthEnabled(expected: Bool, _ completion: @escaping (Bool) -> Void) {
     guard expected, !requiresAuthentication, authenticator != nil, port.leader != nil else {
       return completion(requiresAuthentication)
     }
     synchronize { _ in completion(self.requiresAuthentication) }
   }
 
-  /// Whether `response` demands a credential that this node may have ignored. A node that is being
-  /// refilled, or has no leader to ask, does not know yet that authentication is enabled.
-  func isPremature(_ response: ClientReply.Body, for caller: Caller?) -> Bool {
+  /// Returns whether `response` demands a credential that this node may have ignored. A node that
+  /// is still catching up, or has no leader, may not have learned yet that authentication is
+  /// enabled.
+  func isSpuriousDenial(_ response: ClientReply.Body, for caller: Caller?) -> Bool {
     guard caller == nil, hasIgnoredCredential else { return false }
     if case .written(let result) = response { return result.outcome == .refused(.notSignedIn) }
     return response == .failed(ClientError(.notSignedIn))
   }
 
-  /// Rejects a credential only on the cluster's current users. If this node cannot get those, the
-  /// result is a retryable error that says why.
+  /// Runs `check`, and reports a denial only after catching up with the cluster's current users. If
+  /// this node cannot catch up, the result is a retryable error with the cause.
   func verify<Value>(
     with authenticator: any Authenticator, attempts: Int = Limits.authenticationAttempts,
     _ check: @escaping (@escaping Completion<Value>) -> Void,
@@ -100,12 +102,12 @@ extension Services {
         return completion(result)
       }
       // The user may be in the log that a restarted node is still applying.
-      let wasRewound = self.isRewound
-      self.synchronize(wasRewound ? .stale : .linearizable) { synchronized in
+      let wasReplayingLog = self.isReplayingLog
+      self.synchronize(wasReplayingLog ? .stale : .linearizable) { synchronized in
         if case .failure(let error) = synchronized {
           return completion(.failure(.cannotVerify(because: error)))
         }
-        guard wasRewound || authenticator.generation != generation else {
+        guard wasReplayingLog || authenticator.generation != generation else {
           return completion(result)
         }
         self.verify(with: authenticator, attempts: attempts - 1, check, completion: completion)
@@ -127,10 +129,12 @@ extension RequestContext {
   package func logIn(
     _ user: String, password: Bytes, _ completion: @escaping Completion<AccessToken>
   ) {
-    guard let authenticator = services.authenticator else { return completion(.failure(.noUsers)) }
+    guard let authenticator = services.authenticator else {
+      return completion(.failure(.usersNotLoaded))
+    }
     let logIn = {
       self.services.verify(with: authenticator) {
-        authenticator.logIn(user, password: password, isWanted: { !self.isEnded }, $0)
+        authenticator.logIn(user, password: password, isStillNeeded: { !self.isEnded }, $0)
       } completion: { result in
         if case .failure(let error) = result {
           self.services.recordDenial(error, of: "log in", to: user)
@@ -138,21 +142,23 @@ extension RequestContext {
         if !self.isEnded { completion(result) }
       }
     }
-    // A token names the version of its user's permissions: from a lagging node it would be invalid.
+    // A token embeds the version of its user's permissions, so one issued by a lagging node would
+    // be invalid.
     if services.port.leader == nil { logIn() } else { services.synchronize { _ in logIn() } }
   }
 }
 
 extension Credential {
-  /// What the holder of the CA's key presents.
+  /// The root client certificate, which anyone with the CA key can issue.
   package static var rootCertificate: Credential { .certificate("root") }
 
-  /// A certificate is also presented to clusters that use TLS without authentication.
+  /// Whether the client intends to authenticate. False for certificates, which are also presented
+  /// to clusters that use TLS without authentication.
   package var isExplicit: Bool { if case .certificate = self { false } else { true } }
 }
 
 extension ClientError {
-  static let noUsers = ClientError(
+  static let usersNotLoaded = ClientError(
     .starting, "this node has not loaded the users yet; retry, or use another node",
     outcome: .notApplied, retryable: true)
 

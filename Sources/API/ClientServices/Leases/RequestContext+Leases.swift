@@ -2,7 +2,8 @@ internal import BinaryCodec
 package import ClientProtocol
 
 extension RequestContext {
-  /// A lease without its keys. That reveals nothing about them, so any user may read it.
+  /// Reads a lease's TTL without its keys. This reveals nothing about the keys, so any user may do
+  /// it.
   package func readTimeToLive(
     of lease: LeaseID, _ consistency: Consistency, _ completion: @escaping Completion<LeaseView>
   ) {

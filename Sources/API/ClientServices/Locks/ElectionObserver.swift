@@ -5,18 +5,18 @@ internal import RaftTypes
 
 /// Reports the leader of an election: the current one, and then every change, however brief.
 package final class ElectionObserver {
-  /// A leader, or a new value of it.
+  /// A change of the election's leader or of the leader's value.
   package struct Change: Hashable, Sendable {
-    /// Nil: there is no candidate.
+    /// Nil if the election has no candidates.
     package let leader: KeyValue?
     package let revision: Revision
   }
 
-  /// What `next` yields.
+  /// The result of `next`.
   package enum Event {
-    /// At least one.
+    /// One or more leader changes.
     case changes([Change])
-    /// - Parameter error: nil when its duration is over.
+    /// - Parameter error: Nil if the watch duration elapsed.
     case ended(_ error: ClientError?)
   }
 
@@ -26,8 +26,8 @@ package final class ElectionObserver {
   private var watch: WatchSubscription?
   private var reported: Change?
 
-  /// - Parameter options: with `waitsForLeader` it also outlasts a compaction, at the price of
-  ///   skipping the leaders that were compacted.
+  /// - Parameter options: With `waitsForLeader`, the observer also survives a compaction, skipping
+  ///   the leaders that were compacted.
   package init(_ queue: LockQueue, _ options: WatchSubscription.Options, in context: RequestContext)
   {
     self.queue = queue
@@ -38,8 +38,8 @@ package final class ElectionObserver {
   /// Passes the next event to `consumer`, possibly before this returns.
   package func next(_ consumer: @escaping (Event) -> Void) {
     guard let watch else { return read(consumer) }
-    watch.next { [self] news in
-      switch news {
+    watch.next { [self] update in
+      switch update {
       case .end(let error?) where error.code == .compacted && options.waitsForLeader:
         read(consumer)
       case .end(let error): consumer(.ended(error))
@@ -82,19 +82,19 @@ package final class ElectionObserver {
 }
 
 extension RequestContext {
-  /// Replaces the value of the leader that `lock` names.
-  /// - Parameter completion: gets its key as it is afterwards.
+  /// Replaces the value of the election leader identified by `lock`.
+  /// - Parameter completion: Receives the leader's updated key.
   package func proclaim(
     _ value: Bytes, as lock: LockGuard, idempotencyKey: Bytes?,
     _ completion: @escaping Completion<KeyValue>
   ) {
     let queue = LockQueue(lock.name, scope: .direct)
-    step(.read(queue.query, .linearizable), completion) { reply throws(ClientError) in
+    submitStep(.read(queue.query, .linearizable), completion) { reply throws(ClientError) in
       let holders = try queue.load(try reply.page()).holders
       guard let old = holders.first(where: { $0.createRevision == lock.token }) else {
         throw ClientError(.lockLost)
       }
-      // The guard decides, at the write's position in the log.
+      // Leadership is checked again, by the lock condition, when the write is applied.
       let options = WriteOptions(idempotencyKey: idempotencyKey, lock: lock)
       self.write(.put(Put(key: old.key, value: value, lease: old.lease)), options) { result in
         completion(

@@ -11,11 +11,11 @@ package struct LockAcquisition: Sendable {
     /// Granted for this request. A retry with the same idempotency key gets the first one's lease,
     /// and so its position in the queue.
     case new(LeaseID, timeToLive: UInt64, idempotencyKey: Bytes?)
-    /// The client's own, which it renews itself.
+    /// An existing lease, which the client renews itself.
     case existing(LeaseID)
   }
 
-  /// What to do next.
+  /// The next action in acquiring a lock.
   package enum Step: Hashable, Sendable {
     case submit(ClientRequest)
     /// Subscribe until the first event, and keep the lease alive meanwhile.
@@ -40,40 +40,40 @@ package struct LockAcquisition: Sendable {
   private var queue: LockQueue
   private let value: Bytes?
   private let slots: Int
-  let source: Lease
+  let leaseSource: Lease
   private var stage = Stage.granting
-  /// Nil until it is known to exist.
+  /// Nil until the lease is known to exist.
   private var lease: LeaseID?
   /// The revision at which this request wrote its key.
-  private var written: Revision?
-  private var own: KeyValue?
-  /// Its key cannot be written, so no retry will need the lease.
+  private var writeRevision: Revision?
+  private var ownEntry: KeyValue?
+  /// Whether the client's key cannot be written, so that no retry will need the lease.
   private var isRejected = false
   /// An older key without a lease, which will never go away by itself.
-  private var obstacle: Bytes?
+  private var blockingKey: Bytes?
 
-  /// - Parameter value: what others read about the holder; a semaphore has none. Nil: a key that
-  ///   exists keeps its value.
+  /// - Parameter value: The value of the holder's key; ignored for a semaphore. If nil, an existing
+  ///   key keeps its value.
   package init(_ queue: LockQueue, value: Bytes? = [], slots: Int = 1, lease: Lease) {
     self.queue = queue
     self.value = slots == 1 ? value : Array("slots=\(slots)".utf8)[...]
     self.slots = slots
-    source = lease
+    leaseSource = lease
   }
 
-  /// The first step.
   package mutating func start() -> Step {
-    switch source {
+    switch leaseSource {
     case .existing(let id): return enqueue(with: id)
     case .new(let id, let timeToLive, let name):
       let request = Put(key: queue.name + "/".utf8, value: value ?? [])
-      let key = name.map { OperationKey(name: $0, of: .putFor(request, timeToLive: timeToLive)) }
+      let key = name.map { IdempotencyKey(name: $0, of: .putFor(request, timeToLive: timeToLive)) }
       let grant = Command(.lease(.grant(id: id, timeToLive: timeToLive)), key: key)
       return .submit(.write(grant.encoded()[...]))
     }
   }
 
-  /// The next step, given the response to the last. After `wait`, any event will do.
+  /// Returns the next step, given the response to the previous one. After `wait`, any event counts
+  /// as the response.
   package mutating func handle(_ response: ClientReply.Body) -> Step {
     do throws(ClientError) {
       return try advance(response)
@@ -86,18 +86,19 @@ package struct LockAcquisition: Sendable {
     }
   }
 
-  /// Keeps a new lease alive.
+  /// The request that renews the lease, or nil unless it was granted for this acquisition.
   var renewal: ClientRequest? {
-    guard let lease, case .new = source else { return nil }
+    guard let lease, case .new = leaseSource else { return nil }
     return Self.write(.lease(.renew([lease])))
   }
 
-  /// Leaves the queue; nil if there is nothing to undo. The client may have repeated its request at
-  /// another node and hold the lock by now, so a key that was written again stays.
+  /// The request that leaves the queue, or nil if there is nothing to undo. A key that was
+  /// rewritten is kept, because the client may have retried at another node and hold the lock by
+  /// now.
   package var withdrawal: ClientRequest? {
     guard let lease else { return nil }
     let unchanged: Comparison.Target
-    switch (source, written) {
+    switch (leaseSource, writeRevision) {
     case (.new, _) where isRejected, (.new(_, _, nil), _): return Self.write(.lease(.revoke(lease)))
     case (.new, _): unchanged = .version(1)
     case (.existing, let revision?): unchanged = .modRevision(revision)
@@ -113,14 +114,14 @@ package struct LockAcquisition: Sendable {
   }
 
   /// Whether the client has a position in the queue to lose.
-  var isQueued: Bool { own != nil }
+  var isQueued: Bool { ownEntry != nil }
 
   /// Whether the client's key was in the queue before this request.
-  var isReentry: Bool { own.map { $0.version > 1 } ?? false }
+  var isReentry: Bool { ownEntry.map { $0.version > 1 } ?? false }
 
-  /// The error for a client that does not wait any longer.
-  var unavailable: ClientError {
-    let reason = obstacle.map {
+  /// The error returned when the client's wait time has elapsed.
+  var lockedError: ClientError {
+    let reason = blockingKey.map {
       "the key '\(String(decoding: $0, as: UTF8.self))' blocks the lock, and has no lease that "
         + "could expire; delete it, and store data under another prefix"
     }
@@ -132,7 +133,7 @@ package struct LockAcquisition: Sendable {
   private mutating func advance(_ response: ClientReply.Body) throws(ClientError) -> Step {
     switch stage {
     case .granting:
-      // The ID is random, so it is taken only if an earlier attempt was applied.
+      // The lease ID is random, so it can exist only if an earlier attempt was applied.
       if case .written(let result) = response, case .refused(.leaseExists(let id)) = result.outcome
       {
         return enqueue(with: id)
@@ -141,9 +142,10 @@ package struct LockAcquisition: Sendable {
       return enqueue(with: lease.id)
     case .enqueuing:
       let result = try response.result()
-      guard case .transaction(let done) = result.outcome, case .range(let page)? = done.steps.last
+      guard case .transaction(let transaction) = result.outcome,
+        case .range(let page)? = transaction.steps.last
       else { throw .unexpectedReply }
-      if case .put? = done.steps.first { written = result.revision }
+      if case .put? = transaction.steps.first { writeRevision = result.revision }
       return try evaluate(page, at: result.revision)
     case .waiting:
       if case .failed(let error) = response, !error.isOutage, error.code != .compacted {
@@ -155,8 +157,8 @@ package struct LockAcquisition: Sendable {
       let page = try response.page()
       return try evaluate(page, at: page.readRevision)
     case .renewing:
-      guard case .renewed(let times) = try response.result().outcome else { throw .unexpectedReply }
-      guard let timeToLive = times.first, timeToLive > 0 else { throw .positionLost }
+      guard case .renewed(let ttls) = try response.result().outcome else { throw .unexpectedReply }
+      guard let timeToLive = ttls.first, timeToLive > 0 else { throw .positionLost }
       return try grant(timeToLive: timeToLive)
     }
   }
@@ -188,13 +190,13 @@ package struct LockAcquisition: Sendable {
     let entries = current.entries
     guard let key = lease.map(key), let position = entries.firstIndex(where: { $0.key == key })
     else { throw .positionLost }
-    // Copies: the items of a page share one buffer, which a waiter must not keep.
-    obstacle = entries[..<position].first { $0.lease == nil }.map { Array($0.key)[...] }
-    own = KeyValue(
+    // Copy the key: a page's items share one buffer, which a waiter must not retain.
+    blockingKey = entries[..<position].first { $0.lease == nil }.map { Array($0.key)[...] }
+    ownEntry = KeyValue(
       key: key, value: [], createRevision: entries[position].createRevision, modRevision: revision,
       version: entries[position].version, lease: lease)
     guard current.slots == slots else {
-      guard obstacle == nil else { throw unavailable }
+      guard blockingKey == nil else { throw lockedError }
       throw ClientError(
         .locked,
         """
@@ -210,7 +212,8 @@ package struct LockAcquisition: Sendable {
       stage = .renewing
       return .submit(renewal)
     }
-    // Its turn cannot come before one of these is gone, and any of them may go first.
+    // The waiter cannot acquire the lock until one of these keys is deleted, and any of them may be
+    // first.
     let keys = entries[position - slots..<position].map { Array($0.key)[...] }
       .sorted { $0.lexicographicallyPrecedes($1) }
     let range: KeyRange =
@@ -220,10 +223,10 @@ package struct LockAcquisition: Sendable {
   }
 
   private func grant(timeToLive: UInt64) throws(ClientError) -> Step {
-    guard let own, let lease else { throw .positionLost }
+    guard let ownEntry, let lease else { throw .positionLost }
     return .granted(
       Grant(
-        name: queue.name, key: own.key, token: own.createRevision, lease: lease,
+        name: queue.name, key: ownEntry.key, token: ownEntry.createRevision, lease: lease,
         timeToLive: timeToLive))
   }
 

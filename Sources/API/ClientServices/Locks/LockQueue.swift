@@ -8,9 +8,10 @@ package import ClientProtocol
 package struct LockQueue: Hashable, Sendable {
   /// Which keys under `NAME/` take part.
   package enum Scope: Hashable, Sendable {
-    /// Those without a further slash, so `a` and `a/b` are independent. Semaphores are possible.
+    /// Only keys without a further slash, so locks `a` and `a/b` are independent. Supports
+    /// semaphores.
     case direct
-    /// All of them, as etcd's clients assume: `a/b` also queues for `a`.
+    /// All keys under the prefix, as etcd's clients assume: `a/b` also queues for `a`.
     case prefix
   }
 
@@ -25,10 +26,10 @@ package struct LockQueue: Hashable, Sendable {
 
   private var layout: LockGuard { LockGuard(name: name, token: Revision(0)) }
 
-  /// Reads what `load` needs.
+  /// The range read whose result is passed to `load`.
   package var query: RangeQuery { RangeQuery(range: layout.places) }
 
-  /// How many may hold it at a time.
+  /// The maximum number of concurrent holders.
   package var slots: Int {
     guard scope == .direct, let first = entries.first else { return 1 }
     return LockGuard.slots(first.value)
@@ -37,7 +38,7 @@ package struct LockQueue: Hashable, Sendable {
   package var holders: ArraySlice<KeyValue> { entries.prefix(slots) }
   package var waiters: ArraySlice<KeyValue> { entries.dropFirst(slots) }
 
-  /// The queue that the result of `query` shows.
+  /// Returns the queue populated from the result of `query`.
   package func load(_ page: RangeResult) throws(ClientError) -> LockQueue {
     guard !page.more else { throw .queueTooLong }
     var queue = self

@@ -4,11 +4,12 @@ package import Determinism
 /// Runs a `LockAcquisition` for one request: waits, renews the lease, rides out leader changes, and
 /// leaves the queue if the request fails or is abandoned.
 package final class LockWaiter {
-  /// How long a client waits.
+  /// The timeouts for acquiring a lock.
   package struct Options {
-    /// For the lock to become free; nil: for as long as the request lasts.
+    /// How long to wait for the lock, or nil to wait as long as the request lasts.
     package var wait: TimeSpan?
-    /// For the cluster to have a leader again; nil: for as long as the request lasts.
+    /// How long to wait for the cluster to regain a leader, or nil to wait as long as the request
+    /// lasts.
     package var outageTolerance: TimeSpan?
 
     package init(wait: TimeSpan? = nil, outageTolerance: TimeSpan? = nil) {
@@ -20,9 +21,10 @@ package final class LockWaiter {
   private var acquisition: LockAcquisition
   private let options: Options
   private let request: RequestContext
-  /// Has the timers and the subscription, and ends with the request.
+  /// Owns the timers and the subscription, and ends with the request.
   private let scope: RequestContext
-  /// Has the calls, and outlives the request: only their results say what there is to undo.
+  /// Owns the calls to the replica. It outlives the request, because their results determine what
+  /// must be undone.
   private let calls: RequestContext
   private var completion: Completion<LockAcquisition.Grant>?
   private var isCallPending = false
@@ -80,18 +82,18 @@ package final class LockWaiter {
 
   private func wait(for change: ClientRequest) {
     guard options.wait?.nanoseconds != 0, !isWaitOver else {
-      return finish(.failure(acquisition.unavailable))
+      return finish(.failure(acquisition.lockedError))
     }
     if !hasWaited { startTimers() }
     isWaiting = true
     let options = WatchSubscription.Options(duration: Limits.queueCheckInterval)
-    WatchSubscription(change, options, in: scope).next { [self] news in
+    WatchSubscription(change, options, in: scope).next { [self] update in
       isWaiting = false
-      switch news {
+      switch update {
       case .reply(let reply): run(acquisition.handle(reply.body))
       case .end(let error):
         scope.schedule(after: Limits.retryDelay) { [self] in
-          run(acquisition.handle(error.map { .failed($0) } ?? .progress(scope.stamp.revision)))
+          run(acquisition.handle(error.map { .failed($0) } ?? .progress(scope.header.revision)))
         }
       }
     }
@@ -103,17 +105,19 @@ package final class LockWaiter {
     guard let wait = options.wait else { return }
     scope.schedule(after: wait) { [self] in
       isWaitOver = true
-      // A client whose turn has just come still gets the lock.
-      if isWaiting { finish(.failure(acquisition.unavailable)) }
+      // If a call is in flight, the client may just have reached the front of the queue and still
+      // gets the lock.
+      if isWaiting { finish(.failure(acquisition.lockedError)) }
     }
   }
 
   private func scheduleRenewal() {
-    guard let renewal = acquisition.renewal, case .new(_, let timeToLive, _) = acquisition.source
+    guard let renewal = acquisition.renewal,
+      case .new(_, let timeToLive, _) = acquisition.leaseSource
     else { return }
     scope.schedule(after: .milliseconds(min(timeToLive / 3, Limits.renewalMilliseconds))) {
       [self] in
-      // A lease that has expired shows at the next read of the queue.
+      // Ignore the result: an expired lease is detected by the next read of the queue.
       scope.submit(renewal) { _ in }
       scheduleRenewal()
     }
@@ -122,7 +126,7 @@ package final class LockWaiter {
   private func finish(_ result: Result<LockAcquisition.Grant, ClientError>) {
     guard let completion = completion.take() else { return }
     scope.end()
-    request.adoptStamp(of: calls)
+    request.adoptHeader(of: calls)
     if case .success = result { calls.end() } else { withdraw(delay: nil) }
     completion(result)
   }
@@ -134,10 +138,11 @@ package final class LockWaiter {
     withdraw(after: nil)
   }
 
-  /// - Parameter step: what the call led to that was pending when the client left.
+  /// - Parameter step: The step resulting from the call that was in flight when the client
+  ///   disconnected.
   private func withdraw(after step: LockAcquisition.Step?) {
-    switch (acquisition.source, step) {
-    // The client held the lock before this request, and still believes so.
+    switch (acquisition.leaseSource, step) {
+    // The client held the lock before this request and still relies on it.
     case (.existing, .granted?) where acquisition.isReentry: calls.end()
     case (.new(_, _, _?), _): withdraw(delay: Limits.reconnectGrace)
     case (.new, _), (.existing, _): withdraw(delay: nil)
@@ -151,7 +156,8 @@ package final class LockWaiter {
 }
 
 extension RequestContext {
-  /// Makes a call that undoes a part of a request, through outages, and then ends this context.
+  /// Sends a call that undoes part of a request, retrying during outages, and then ends this
+  /// context.
   func undo(_ call: ClientRequest, after delay: TimeSpan? = nil) {
     limitDuration(to: Limits.cleanupTimeout)
     if let delay { return schedule(after: delay) { self.undo(call) } }

@@ -20,7 +20,7 @@ extension RequestContext {
 
   /// Sends a call. `next` continues the request with the response; what it throws, and a failure of
   /// the call, go to `completion`.
-  func step<Value>(
+  func submitStep<Value>(
     _ request: ClientRequest, _ completion: @escaping Completion<Value>,
     next: @escaping (ClientReply.Body) throws(ClientError) -> Void
   ) {
@@ -31,16 +31,16 @@ extension RequestContext {
   }
 }
 
-// The leader that responds may run another version, so no response is taken for granted.
+// The responding leader may run a different version, so the response type is always checked.
 extension ClientReply.Body {
-  /// Of a write that was applied.
+  /// Returns the result of an applied write. Throws for a rejection or any other reply.
   package func result() throws(ClientError) -> CommandResult {
     guard case .written(let result) = self else { throw failure }
-    if case .refused(let refusal) = result.outcome { throw ClientError(refusal) }
+    if case .refused(let rejection) = result.outcome { throw ClientError(rejection) }
     return result
   }
 
-  /// Of a read.
+  /// Returns the result of a range read. Throws for any other reply.
   package func page() throws(ClientError) -> RangeResult {
     guard case .range(let page) = self else { throw failure }
     return page
@@ -65,7 +65,7 @@ extension ClientError {
   /// call may succeed here later.
   var isOutage: Bool {
     [.notLeader, .noQuorum, .timeout, .connectionLost, .starting, .stopping, .transferring]
-      .contains(code) && self != .notMember && self != .noUsers && !isSuperseded
+      .contains(code) && self != .notMember && self != .usersNotLoaded && !isSuperseded
   }
 
   var isDenial: Bool { code == .unauthenticated || code == .permissionDenied }

@@ -10,16 +10,16 @@ package final class RequestContext {
   package let services: Services
   /// Nil only while authentication is disabled, or for requests that need none.
   package let caller: Caller?
-  /// For each call to the node.
+  /// The timeout for each call to the node.
   package let timeout: TimeSpan
-  /// For all calls together.
+  /// The overall deadline for all of the request's calls.
   package private(set) var deadline = Instant.distantFuture
-  /// No read is served from an older state.
+  /// The minimum applied index at which reads are served.
   package var minIndex: LogIndex?
-  /// For read-only transactions.
+  /// The consistency of read-only transactions.
   package var transactionConsistency = Consistency.linearizable
   package private(set) var isEnded = false
-  private var lastStamp: ReplyStamp?
+  private var lastHeader: ReplyHeader?
   private var cleanups: [(() -> Void)?] = []
   private var freeSlots: [Int] = []
 
@@ -30,8 +30,8 @@ package final class RequestContext {
     services.openContexts += 1
   }
 
-  /// Of the latest response, so that a client that passes it back reads its own writes.
-  package var stamp: ReplyStamp { lastStamp ?? services.port.stamp }
+  /// The header of the latest reply. A client that passes its index back reads its own writes.
+  package var header: ReplyHeader { lastHeader ?? services.port.header }
 
   package var now: Instant { services.environment.now }
 
@@ -67,7 +67,7 @@ package final class RequestContext {
     }
   }
 
-  /// A part of this request that may end before it.
+  /// Creates a child context, which ends with this one at the latest.
   package func child() -> RequestContext {
     let child = detached()
     child.deadline = deadline
@@ -82,7 +82,7 @@ package final class RequestContext {
     return context
   }
 
-  // MARK: Work
+  // MARK: Timers and calls
 
   /// Runs `body` after `delay`.
   package func schedule(after delay: TimeSpan, _ body: @escaping () -> Void) {
@@ -118,13 +118,13 @@ package final class RequestContext {
     guard !isEnded else { return }
     let remaining = deadline == .distantFuture ? timeout : min(timeout, deadline.since(now))
     guard remaining.nanoseconds > 0 else {
-      return completion(ClientReply(stamp: stamp, body: .failed(.deadlineExceeded)))
+      return completion(ClientReply(stamp: header, body: .failed(.deadlineExceeded)))
     }
     services.pendingCalls += 1
     let handler = ReplyHandler { reply in
       self.services.pendingCalls -= 1
       guard !self.isEnded else { return }
-      self.lastStamp = reply.stamp
+      self.lastHeader = reply.stamp
       completion(reply)
     }
     services.submit(
@@ -133,6 +133,6 @@ package final class RequestContext {
       tag: 0)
   }
 
-  /// Takes over the stamp of a response that a related context received.
-  func adoptStamp(of other: RequestContext) { lastStamp = other.lastStamp ?? lastStamp }
+  /// Copies the latest reply header from a related context.
+  func adoptHeader(of other: RequestContext) { lastHeader = other.lastHeader ?? lastHeader }
 }

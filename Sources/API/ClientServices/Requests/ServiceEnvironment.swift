@@ -1,6 +1,7 @@
 package import Determinism
 
-/// Time and randomness for the services: an event loop's in a node, a seeded one in tests.
+/// Time and randomness for the services, backed by an event loop in production and by a seeded fake
+/// in tests.
 package protocol ServiceEnvironment: AnyObject {
   var now: Instant { get }
 
@@ -8,6 +9,6 @@ package protocol ServiceEnvironment: AnyObject {
   /// - Returns: a closure that cancels it.
   func schedule(after delay: TimeSpan, _ body: @escaping () -> Void) -> () -> Void
 
-  /// Clients must not be able to predict it: lease and session IDs are made of it.
+  /// Must be unpredictable to clients, because lease and session IDs are derived from it.
   func randomNumber() -> UInt64
 }

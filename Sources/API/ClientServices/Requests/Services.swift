@@ -3,26 +3,26 @@ package import ClientProtocol
 package import Determinism
 package import RaftTypes
 
-/// The only way from a protocol to the node. Every request passes its authentication, validation
-/// and audit, whichever protocol it came by.
+/// The single entry point from the API protocols to the node, so that every request gets the same
+/// authentication, validation and auditing.
 ///
-/// Not thread-safe: all calls and callbacks run where `environment` runs its timers.
+/// Not thread-safe: all calls and callbacks run on the thread that runs `environment`'s timers.
 package final class Services {
-  let port: any CallPort
+  let port: any ClientCallPort
   let environment: any ServiceEnvironment
   package var authenticator: (any Authenticator)?
   package var requiresAuthentication = false
-  /// Nil: there is no audit log.
+  /// Nil if audit logging is disabled.
   package var audit: (any AuditSink)?
   /// Contexts that have not ended, including those that clean up after a client.
   package internal(set) var openContexts = 0
-  /// Calls of those contexts that the node has not responded to.
+  /// The number of calls from request contexts that are awaiting a reply.
   package internal(set) var pendingCalls = 0
   /// Whether a credential has been ignored, because authentication seemed to be disabled.
   var hasIgnoredCredential = false
   var sessionRenewals = SessionRenewals()
 
-  package init(port: any CallPort, environment: any ServiceEnvironment) {
+  package init(port: any ClientCallPort, environment: any ServiceEnvironment) {
     self.port = port
     self.environment = environment
   }
@@ -40,8 +40,9 @@ package final class Services {
       return port.submit(call, from: receiver, tag: tag)
     }
     let inspector = ReplyHandler { [self] reply in
-      guard !isPremature(reply.body, for: caller) else {
-        return receiver.deliver(ClientReply(stamp: reply.stamp, body: .failed(.noUsers)), tag: tag)
+      guard !isSpuriousDenial(reply.body, for: caller) else {
+        return receiver.deliver(
+          ClientReply(stamp: reply.stamp, body: .failed(.usersNotLoaded)), tag: tag)
       }
       if let audit, let event = AuditEvent(call, reply.body) { audit.record(event) }
       receiver.deliver(reply, tag: tag)
@@ -49,15 +50,14 @@ package final class Services {
     port.submit(call, from: inspector, tag: 0)
   }
 
-  /// See `CallPort`.
-  package var isRewound: Bool { port.isRewound }
+  package var isReplayingLog: Bool { port.isReplayingLog }
 
-  /// Calls `completion` once this node has applied all that was committed before this call.
-  /// - Parameter consistency: `.stale` waits only until the node is not rewound, which needs no
-  ///   leader after a clean stop.
+  /// Calls `completion` once this node has applied everything that was committed before this call.
+  /// - Parameter consistency: `.stale` waits only until the node has replayed its log, which needs
+  ///   no leader after a clean stop.
   package func synchronize(
     _ consistency: Consistency = .linearizable, timeout: TimeSpan? = nil,
-    _ completion: @escaping (Result<ReplyStamp, ClientError>) -> Void
+    _ completion: @escaping (Result<ReplyHeader, ClientError>) -> Void
   ) {
     let handler = ReplyHandler { reply in
       if case .failed(let error) = reply.body { return completion(.failure(error)) }
@@ -68,7 +68,8 @@ package final class Services {
       timeout: timeout ?? Limits.synchronizeTimeout, minIndex: nil, to: handler, tag: 0)
   }
 
-  /// Asks the leader to hand over to `node`, unless the leader is a preferred one itself.
+  /// Requests a leadership transfer to `node`, unless the current leader is itself a preferred
+  /// leader.
   package func requestLeadership(for node: NodeID) {
     func send(_ request: ClientRequest, _ next: @escaping (ClientReply) -> Void) {
       submit(
@@ -83,15 +84,15 @@ package final class Services {
     }
   }
 
-  /// Validates and encodes a write, and draws the ID of a lease that it creates.
+  /// Validates and encodes a write, generating the ID of any lease that it creates.
   package func encode(
     _ operation: Command.Operation, _ options: WriteOptions = WriteOptions()
   ) throws(ClientError) -> ClientRequest {
     try operation.checkSizes()
     var command = Command(operation, lock: options.lock)
-    // The fingerprint comes first: a retry draws another lease ID.
+    // Compute the fingerprint first, because a retry generates a different lease ID.
     if let name = options.idempotencyKey {
-      command.key = OperationKey(name: name, of: options.fingerprint ?? operation)
+      command.key = IdempotencyKey(name: name, of: options.fingerprint ?? operation)
     }
     switch operation {
     case .lease(.grant(nil, let timeToLive)):
@@ -105,18 +106,19 @@ package final class Services {
     return .write(command.encoded()[...])
   }
 
-  /// Whoever knows the ID of a lease can use it. A collision is too unlikely to retry: with a
-  /// million leases, one grant in 10^10 fails.
+  /// Generates a random lease ID, because anyone who knows the ID can use the lease. Collisions are
+  /// not retried: with a million leases, one grant in 10^10 fails.
   package func newLeaseID() -> LeaseID {
     LeaseID(1 + environment.randomNumber() % (Limits.leaseID - 1))
   }
 }
 
-/// What a client makes a write depend on.
+/// The idempotency key and lock condition of a write.
 package struct WriteOptions {
   package var idempotencyKey: Bytes?
   package var lock: LockGuard?
-  /// What the idempotency key stands for, if the command is only one step of the request.
+  /// The operation to fingerprint for the idempotency key, if the command is only one step of the
+  /// request.
   var fingerprint: Command.Operation?
 
   package init(idempotencyKey: Bytes? = nil, lock: LockGuard? = nil) {

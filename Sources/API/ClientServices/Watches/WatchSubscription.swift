@@ -5,9 +5,9 @@ package import RaftTypes
 /// A watch, or a wait for one change. The consumer pulls each event, so a slow one costs no memory:
 /// what it misses is read from history.
 package final class WatchSubscription: Subscriber {
-  /// How a watch differs between the protocols.
+  /// Watch behavior that differs between the API protocols.
   package struct Options {
-    /// Nil: until it is cancelled.
+    /// If nil, the watch runs until it is canceled.
     package var duration: TimeSpan?
     /// Stay open while the cluster has no leader, instead of sending the client to another node.
     package var waitsForLeader = false
@@ -27,13 +27,13 @@ package final class WatchSubscription: Subscriber {
   private var call: ClientCall
   private let rejectsFutureRevision: Bool
   private var subscription: (any Subscription)?
-  private var consumer: ((News) -> Void)?
+  private var consumer: ((WatchUpdate) -> Void)?
   /// The node may end a watch while the consumer is still busy with the previous event.
-  private var ending: News?
+  private var pendingEnd: WatchUpdate?
   private var isOpened = false
   /// Whether a denial is final: the node has sent an event, or has caught up once.
-  private var isSettled = false
-  private var owesProgress = false
+  private var isDenialFinal = false
+  private var isProgressPending = false
 
   /// - Parameter request: `.watch` or `.awaitChange`. Nothing happens before `next`.
   package init(
@@ -53,8 +53,8 @@ package final class WatchSubscription: Subscriber {
   }
 
   /// Passes the next event to `consumer`, possibly before this returns.
-  package func next(_ consumer: @escaping (News) -> Void) {
-    if let ending = ending.take() { return consumer(ending) }
+  package func next(_ consumer: @escaping (WatchUpdate) -> Void) {
+    if let pendingEnd = pendingEnd.take() { return consumer(pendingEnd) }
     guard !context.isEnded else { return }
     self.consumer = consumer
     if isOpened { subscription?.next() } else { open() }
@@ -62,29 +62,29 @@ package final class WatchSubscription: Subscriber {
 
   /// Makes the watch report its revision as soon as it has caught up.
   package func requestProgress() {
-    owesProgress = true
-    subscription?.askProgress()
+    isProgressPending = true
+    subscription?.requestProgress()
   }
 
-  /// Ends it before its request ends.
+  /// Ends the watch without ending its parent request.
   package func cancel() {
-    ending = nil
+    pendingEnd = nil
     context.end()
   }
 
   private func open() {
     isOpened = true
     guard rejectsFutureRevision, case .watch(let query) = call.request, let first = query.from,
-      first > context.stamp.revision.next
+      first > context.header.revision.next
     else { return subscribe() }
-    // This node may only be lagging.
-    let wasRewound = context.services.isRewound
-    synchronize(wasRewound ? .stale : .linearizable) { result in
+    // The revision may exist, with this node lagging, so catch up before rejecting it.
+    let wasReplayingLog = context.services.isReplayingLog
+    synchronize(wasReplayingLog ? .stale : .linearizable) { result in
       switch result {
       case .failure(let error): self.finish(error)
-      case .success where wasRewound: self.open()
-      case .success(let stamp) where first > stamp.revision.next:
-        self.finish(ClientError(.futureRevision(current: stamp.revision)))
+      case .success where wasReplayingLog: self.open()
+      case .success(let header) where first > header.revision.next:
+        self.finish(ClientError(.futureRevision(current: header.revision)))
       case .success: self.subscribe()
       }
     }
@@ -93,30 +93,29 @@ package final class WatchSubscription: Subscriber {
   private func subscribe() {
     let subscription = context.services.port.subscribe(call, for: self)
     self.subscription = subscription
-    if owesProgress { subscription.askProgress() }
+    if isProgressPending { subscription.requestProgress() }
     subscription.next()
   }
 
   private func synchronize(
-    _ consistency: Consistency, _ completion: @escaping Completion<ReplyStamp>
+    _ consistency: Consistency, _ completion: @escaping Completion<ReplyHeader>
   ) {
     context.services.synchronize(consistency) { if !self.context.isEnded { completion($0) } }
   }
 
-  /// See `Subscriber`.
-  package func hear(_ news: News) {
+  package func receive(_ update: WatchUpdate) {
     guard !context.isEnded else { return }
-    switch news {
+    switch update {
     case .reply(let reply):
       if case .failed(let error) = reply.body { return finish(error) }
-      if case .progress = reply.body { owesProgress = false }
-      isSettled = true
+      if case .progress = reply.body { isProgressPending = false }
+      isDenialFinal = true
       let consumer = consumer.take()
       if case .awaitChange = call.request { context.end() }
-      consumer?(news)
-    case .end(.rewound?): resubscribe(after: .stale)
+      consumer?(update)
+    case .end(.replayingLog?): resubscribe(after: .stale)
     // The permission may be one that this node has yet to apply.
-    case .end(let error?) where error.isDenial && !isSettled: resubscribe(after: .linearizable)
+    case .end(let error?) where error.isDenial && !isDenialFinal: resubscribe(after: .linearizable)
     case .end(let error): finish(error)
     }
   }
@@ -130,20 +129,20 @@ package final class WatchSubscription: Subscriber {
         }
         return self.context.schedule(after: Limits.retryDelay, self.subscribe)
       }
-      if consistency == .linearizable { self.isSettled = true }
+      if consistency == .linearizable { self.isDenialFinal = true }
       self.subscribe()
     }
   }
 
   private func finish(_ error: ClientError?) {
-    if let error, context.services.isPremature(.failed(error), for: call.caller) {
-      return finish(.noUsers)
+    if let error, context.services.isSpuriousDenial(.failed(error), for: call.caller) {
+      return finish(.usersNotLoaded)
     }
     if let error, let audit = context.services.audit, let event = AuditEvent(call, .failed(error)) {
       audit.record(event)
     }
     let consumer = consumer
     context.end()
-    if let consumer { consumer(.end(error)) } else { ending = .end(error) }
+    if let consumer { consumer(.end(error)) } else { pendingEnd = .end(error) }
   }
 }

@@ -2,9 +2,10 @@ package import BinaryCodec
 package import ClientProtocol
 internal import Determinism
 
-/// What an application keeps about a visitor, shared by all its instances.
+/// A web application's session state, shared by all instances of the application.
 ///
-/// It is three keys on one lease: the value, the user's name, and an entry in the user's index.
+/// Stored as three keys on one lease: the value, the user name, and an entry in the user's session
+/// index.
 package struct WebSession: Sendable {
   /// 128 bits as hexadecimal digits.
   static let idLength = 32
@@ -12,10 +13,10 @@ package struct WebSession: Sendable {
   private static let indexPrefix = Array("websessions-of/".utf8)[...]
 
   package let id: Bytes
-  /// Empty: nobody has logged in.
+  /// Empty for an anonymous session.
   package let user: Bytes
   package var value: Bytes = []
-  /// Of the last change of `value`.
+  /// The revision at which `value` last changed.
   package var revision = Revision(0)
 
   static func newID(_ environment: any ServiceEnvironment) -> Bytes {
@@ -36,7 +37,8 @@ package struct WebSession: Sendable {
   var userKey: Bytes { key + "/user".utf8 }
   var keys: [Bytes] { [key, userKey] + (user.isEmpty ? [] : [Self.index(of: user).start + id]) }
 
-  /// Where the IDs of a user's sessions are. A slash in the name must not lead to another user.
+  /// Returns the key range that lists a user's session IDs. Slashes in the name are escaped, so
+  /// that the range cannot overlap another user's.
   static func index(of user: Bytes) -> KeyRange {
     var name: Bytes = []
     for byte in user {
@@ -49,7 +51,7 @@ package struct WebSession: Sendable {
     return .prefix(indexPrefix + name + "/".utf8)
   }
 
-  /// `key` with `*` for the session ID in it: whoever knows the ID is logged in.
+  /// Replaces the session ID in `key` with `*`, because the ID is a bearer credential.
   static func redacted(_ key: Bytes) -> Bytes {
     guard key.starts(with: prefix) || key.starts(with: indexPrefix) else { return key }
     let segments = key.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
@@ -61,23 +63,23 @@ package struct WebSession: Sendable {
   }
 }
 
-/// Which sessions this node has renewed lately, so that only some page views are writes.
+/// Tracks when this node last renewed each web session, so that most page views need no write.
 ///
-/// A session's lease is an eighth longer than its TTL, and the first use after such an eighth
-/// renews it. So it lives for at least its TTL after each use.
+/// A session's lease is one eighth longer than its TTL, and is renewed by the first use after that
+/// eighth has elapsed. The session therefore lasts at least its TTL after each use.
 struct SessionRenewals {
   private var due = ChunkedMap<LeaseID, Instant>()
 
   static func leaseTime(for timeToLive: UInt64) -> UInt64 {
-    let longest = UInt64(Int64.max / 1_000_000)
-    let bounded = min(timeToLive, longest - longest / 8)
+    let maxTTL = UInt64(Int64.max / 1_000_000)
+    let bounded = min(timeToLive, maxTTL - maxTTL / 8)
     return bounded + bounded / 8
   }
 
   func isDue(_ lease: LeaseID, at now: Instant) -> Bool { due[lease].map { $0 <= now } ?? true }
 
-  mutating func note(_ lease: LeaseID, leaseTime: UInt64, at now: Instant) {
-    // Forgetting costs each session one early renewal.
+  mutating func recordRenewal(_ lease: LeaseID, leaseTime: UInt64, at now: Instant) {
+    // Clearing the table only costs each session one early renewal.
     if due.count >= Limits.sessionRenewals { due = ChunkedMap() }
     due[lease] = now + .milliseconds(min(leaseTime / 9, Limits.renewalMilliseconds))
   }

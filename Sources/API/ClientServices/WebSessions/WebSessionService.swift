@@ -6,13 +6,13 @@ internal import Determinism
 /// permissions.
 package struct WebSessionService {
   /// The result of a conditional write.
-  package enum Update: Sendable {
+  package enum UpdateResult: Sendable {
     case written(Revision)
     case conflict(current: WebSession)
   }
 
   /// The result of ending sessions.
-  package struct Ending: Sendable {
+  package struct DeletionResult: Sendable {
     package let count: Int
     package let revision: Revision
   }
@@ -25,7 +25,7 @@ package struct WebSessionService {
     self.options = options
   }
 
-  /// - Parameter timeToLive: how long it lives without a use, in milliseconds.
+  /// - Parameter timeToLive: The session's idle timeout, in milliseconds.
   package func create(
     user: Bytes, value: Bytes, timeToLive: UInt64, _ completion: @escaping Completion<WebSession>
   ) {
@@ -42,7 +42,7 @@ package struct WebSessionService {
       } else {
         calls.end()
       }
-      context.adoptStamp(of: calls)
+      context.adoptHeader(of: calls)
       if !context.isEnded { completion(result) }
     }
     calls.write(.lease(grant), options) { granted in
@@ -56,13 +56,15 @@ package struct WebSessionService {
       }
       let id = WebSession.newID(context.services.environment)
       Self.store(WebSession(id: id, user: user, value: value), lease.id, options, calls) { stored in
-        // After an error nobody knows the ID, even if the keys were written.
+        // After an error the client never learns the session ID, so the lease is unused even if the
+        // keys were written.
         finish(stored, (try? stored.get()) == nil || context.isEnded ? lease.id : nil)
       }
     }
   }
 
-  /// The write reads its own key, so that the remembered result gives a retry the first ID.
+  /// Writes the session's keys. The transaction reads the key back, so that its cached result gives
+  /// a retry the original session ID.
   private static func store(
     _ session: WebSession, _ lease: LeaseID, _ options: WriteOptions, _ context: RequestContext,
     _ completion: @escaping Completion<WebSession>
@@ -75,8 +77,8 @@ package struct WebSessionService {
     context.write(.transaction(transaction), options) { written in
       completion(
         written.flatMap { result in
-          guard case .transaction(let done) = result.outcome,
-            case .range(let page)? = done.steps.last, let key = page.items.first?.key
+          guard case .transaction(let transactionResult) = result.outcome,
+            case .range(let page)? = transactionResult.steps.last, let key = page.items.first?.key
           else { return .failure(.unexpectedReply) }
           return .success(
             WebSession(
@@ -86,18 +88,18 @@ package struct WebSessionService {
     }
   }
 
-  /// Counts as a use.
+  /// Reads a session and resets its idle timeout.
   package func read(_ id: Bytes, _ completion: @escaping Completion<WebSession>) {
-    use(id, completion) { session, _ in completion(.success(session)) }
+    findAndRenew(id, completion) { session, _ in completion(.success(session)) }
   }
 
-  /// Replaces the value; counts as a use.
-  /// - Parameter expected: only if this is still the session's revision.
+  /// Replaces the session's value and resets its idle timeout.
+  /// - Parameter expected: If set, the update applies only if this is still the session's revision.
   package func update(
     _ id: Bytes, value: Bytes, ifRevision expected: Revision?,
-    _ completion: @escaping Completion<Update>
+    _ completion: @escaping Completion<UpdateResult>
   ) {
-    use(id, completion) { session, lease in
+    findAndRenew(id, completion) { session, lease in
       let key = KeyRange.key(session.key)
       let target = expected.map { Comparison.Target.modRevision($0) } ?? .lease(lease.number)
       let transaction = Transaction(
@@ -107,11 +109,13 @@ package struct WebSessionService {
       context.write(.transaction(transaction), options) { written in
         completion(
           written.flatMap { result in
-            guard case .transaction(let done) = result.outcome else {
+            guard case .transaction(let transactionResult) = result.outcome else {
               return .failure(.unexpectedReply)
             }
-            guard !done.succeeded else { return .success(.written(result.revision)) }
-            guard case .range(let page)? = done.steps.first, let item = page.items.first else {
+            guard !transactionResult.succeeded else { return .success(.written(result.revision)) }
+            guard case .range(let page)? = transactionResult.steps.first,
+              let item = page.items.first
+            else {
               return .failure(.noSuchSession)
             }
             var current = session
@@ -122,28 +126,29 @@ package struct WebSessionService {
     }
   }
 
-  /// Logs out.
-  package func end(_ id: Bytes, _ completion: @escaping Completion<Ending>) {
+  /// Deletes a session by revoking its lease.
+  package func end(_ id: Bytes, _ completion: @escaping Completion<DeletionResult>) {
     find(id, completion) { _, lease in
       context.write(.lease(.revoke(lease)), options) { result in
-        completion(result.map { Ending(count: 1, revision: $0.revision) })
+        completion(result.map { DeletionResult(count: 1, revision: $0.revision) })
       }
     }
   }
 
   /// Ends all sessions of a user: in one revision, unless there are very many.
-  package func endAll(of user: Bytes, _ completion: @escaping Completion<Ending>) {
+  package func endAll(of user: Bytes, _ completion: @escaping Completion<DeletionResult>) {
     endAll(of: user, after: 0, completion)
   }
 
-  private func endAll(of user: Bytes, after ended: Int, _ completion: @escaping Completion<Ending>)
-  {
-    let failed: Completion<Ending> = { result in
+  private func endAll(
+    of user: Bytes, after ended: Int, _ completion: @escaping Completion<DeletionResult>
+  ) {
+    let failed: Completion<DeletionResult> = { result in
       completion(result.mapError { ended == 0 ? $0 : .partlyEnded(ended, cause: $0) })
     }
     let query = RangeQuery(
       range: WebSession.index(of: user), content: .keysOnly, limit: Limits.sessionsEndedAtOnce)
-    context.step(.read(query, .linearizable), failed) { reply throws(ClientError) in
+    context.submitStep(.read(query, .linearizable), failed) { reply throws(ClientError) in
       let page = try reply.page()
       let deletes = page.items
         .flatMap { WebSession(id: $0.key.suffix(WebSession.idLength), user: user).keys }
@@ -151,7 +156,7 @@ package struct WebSessionService {
       context.write(.transaction(Transaction(compare: [], success: deletes, failure: []))) {
         let count = ended + page.items.count
         if page.more, case .success = $0 { return endAll(of: user, after: count, completion) }
-        failed($0.map { Ending(count: count, revision: $0.revision) })
+        failed($0.map { DeletionResult(count: count, revision: $0.revision) })
       }
     }
   }
@@ -161,11 +166,11 @@ package struct WebSessionService {
     then next: @escaping (WebSession, LeaseID) -> Void
   ) {
     guard WebSession.isID(id) else { return completion(.failure(.noSuchSession)) }
-    let named = WebSession(id: id, user: [])
-    context.step(.examine(.keys(named.keys), .linearizable), completion) {
+    let lookup = WebSession(id: id, user: [])
+    context.submitStep(.examine(.keys(lookup.keys), .linearizable), completion) {
       reply throws(ClientError) in
       guard case .found(.keys(let found)) = reply else { throw .unexpectedReply }
-      guard let item = found.items.first, item.key == named.key, let lease = item.lease else {
+      guard let item = found.items.first, item.key == lookup.key, let lease = item.lease else {
         throw .noSuchSession
       }
       let user = found.items.dropFirst().first?.value ?? []
@@ -173,19 +178,20 @@ package struct WebSessionService {
     }
   }
 
-  /// Renews before it goes on, so that a use that was acknowledged is not lost.
-  private func use<Value>(
+  /// Looks up a session and, if due, renews its lease before calling `next`, so that an
+  /// acknowledged access always extends the session.
+  private func findAndRenew<Value>(
     _ id: Bytes, _ completion: @escaping Completion<Value>,
     then next: @escaping (WebSession, LeaseID) -> Void
   ) {
     find(id, completion) { session, lease in
       let (services, now) = (context.services, context.now)
       guard services.sessionRenewals.isDue(lease, at: now) else { return next(session, lease) }
-      context.step(.write(Command(.lease(.renew([lease]))).encoded()[...]), completion) {
+      context.submitStep(.write(Command(.lease(.renew([lease]))).encoded()[...]), completion) {
         reply throws(ClientError) in
-        guard case .renewed(let times) = try reply.result().outcome else { throw .unexpectedReply }
-        guard let leaseTime = times.first, leaseTime > 0 else { throw .noSuchSession }
-        services.sessionRenewals.note(lease, leaseTime: leaseTime, at: now)
+        guard case .renewed(let ttls) = try reply.result().outcome else { throw .unexpectedReply }
+        guard let leaseTime = ttls.first, leaseTime > 0 else { throw .noSuchSession }
+        services.sessionRenewals.recordRenewal(lease, leaseTime: leaseTime, at: now)
         next(session, lease)
       }
     }

@@ -4,13 +4,13 @@ internal import ClientServices
 internal import KeyValueStore
 internal import RaftTypes
 
-/// A request's context, with what etcd's responses need beyond it.
+/// A `RequestContext` together with the server and output of an etcd call.
 struct CallContext {
   let server: EtcdServer
   let request: RequestContext
   let output: any CallOutput
 
-  var node: any EtcdPort { server.node }
+  var node: any EtcdNodeDelegate { server.node }
 
   func submit(
     _ call: ClientRequest, minIndex: LogIndex? = nil, _ completion: @escaping (ClientReply) -> Void
@@ -21,11 +21,11 @@ struct CallContext {
   /// Applies a write.
   func write(
     _ operation: Command.Operation, byteLimit: Int? = nil,
-    _ completion: @escaping (Result<(CommandResult, Header), Status>) -> Void
+    _ completion: @escaping (Result<(CommandResult, EtcdResponseHeader), GRPCStatus>) -> Void
   ) {
     let call: ClientRequest
     do throws(ClientError) { call = try request.services.encode(operation) } catch {
-      return completion(.failure(Status(error)))
+      return completion(.failure(GRPCStatus(error)))
     }
     if case .write(let bytes) = call, bytes.count > byteLimit ?? server.settings.requestBytes {
       return completion(.failure(.tooLarge))
@@ -36,40 +36,44 @@ struct CallContext {
       }
       let header = header(of: reply, at: result.revision)
       switch result.outcome {
-      case .refused(let refusal): completion(.failure(Status(refusal)))
-      // A renewal changes nothing that could be read here, and is urgent.
+      case .refused(let rejection): completion(.failure(GRPCStatus(rejection)))
+      // Lease renewals are latency-sensitive and change no keys, so do not wait for the local
+      // apply.
       case .renewed: completion(.success((result, header)))
       case _: afterApplying { completion(.success((result, header))) }
       }
     }
   }
 
-  /// As in etcd, a follower responds once it has applied the write too: clients go on with a watch
-  /// or a serializable read there. The write stands even if the follower cannot catch up.
+  /// Runs `body` once this node has applied the write. As in etcd, a follower waits for that before
+  /// responding, because clients continue with a watch or serializable read there. The write
+  /// succeeds even if the follower cannot catch up.
   func afterApplying(_ body: @escaping () -> Void) {
-    guard node.stamp.index < request.stamp.index else { return body() }
+    guard node.header.index < request.header.index else { return body() }
     request.services.synchronize(timeout: request.timeout) { _ in
       if !request.isEnded { body() }
     }
   }
 
   /// The node's current state, if that state allows the caller to read `scope`.
-  func view(reading scope: @autoclosure () -> ProtectedView.Scope) throws(Status) -> StoreView {
-    do throws(StoreRefusal) {
+  func view(reading scope: @autoclosure () -> AccessControlledView.Scope) throws(GRPCStatus)
+    -> StoreView
+  {
+    do throws(StoreRejection) {
       return try node.view.open(for: request.caller, reading: scope())
     } catch {
       request.services.recordDenial(ClientError(error), of: "read", to: request.caller?.name)
-      throw Status(error)
+      throw GRPCStatus(error)
     }
   }
 
   /// Calls `body` with a view once there is memory for a large response. The view is taken after
   /// the wait, because one that waited would keep compacted history from being freed.
   func reserve(
-    _ bytes: Int, toRead scope: ProtectedView.Scope,
-    _ body: @escaping (Result<StoreView, Status>) -> Void
+    _ bytes: Int, toRead scope: AccessControlledView.Scope,
+    _ body: @escaping (Result<StoreView, GRPCStatus>) -> Void
   ) {
-    reserve(bytes) { body(Result { () throws(Status) in try view(reading: scope) }) }
+    reserve(bytes) { body(Result { () throws(GRPCStatus) in try view(reading: scope) }) }
   }
 
   /// Runs `work` on another thread, and then `completion` unless the call has ended.
@@ -79,13 +83,13 @@ struct CallContext {
     node.offload(work) { if !request.isEnded { completion($0) } }
   }
 
-  /// Runs `body` once there is memory for a large response that holds `bytes` beside its chunks.
+  /// Runs `body` once there is memory for a large response: `bytes`, plus two chunk buffers.
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) {
     output.reserve(bytes + 2 * Limits.chunkBytes, body)
   }
 
   /// Sends the only response, which may have splices, and ends the call.
-  func respond(_ message: FieldWriter) {
+  func respond(_ message: ProtobufWriter) {
     guard message.size > Limits.smallResponseBytes, !message.splices.isEmpty else {
       return output.finish(.success(MessageEncoder.bytes(of: message)))
     }
@@ -93,35 +97,36 @@ struct CallContext {
       return output.end(.responseTooLarge(Limits.responseBytes))
     }
     reserve(0) {
-      output.send(message, taken: nil)
+      output.send(message, onSent: nil)
       output.end(.ok)
     }
   }
 
-  /// - Parameter revision: nil: the node's.
-  func header(of reply: ClientReply, at revision: Revision? = nil) -> Header {
-    header(revision ?? reply.stamp.revision, max(reply.stamp.term, node.stamp.term))
+  /// - Parameter revision: Defaults to the revision in the reply's header.
+  func header(of reply: ClientReply, at revision: Revision? = nil) -> EtcdResponseHeader {
+    header(revision ?? reply.stamp.revision, max(reply.stamp.term, node.header.term))
   }
 
-  /// The node's own.
-  var header: Header { header(node.stamp.revision, node.stamp.term) }
+  /// A header with this node's current revision and term.
+  var header: EtcdResponseHeader { header(node.header.revision, node.header.term) }
 
   /// A response with this node's header and what `body` writes.
-  func response(at revision: Revision? = nil, _ body: (inout FieldWriter) -> Void = { _ in })
+  func response(at revision: Revision? = nil, _ body: (inout ProtobufWriter) -> Void = { _ in })
     -> [UInt8]
   {
-    var writer = FieldWriter()
-    writer.write(header(revision ?? node.stamp.revision, node.stamp.term))
+    var writer = ProtobufWriter()
+    writer.write(header(revision ?? node.header.revision, node.header.term))
     body(&writer)
     return writer.bytes
   }
 
-  private func header(_ revision: Revision, _ term: Term) -> Header {
-    Header(cluster: server.cluster, member: node.stamp.node, revision: revision, term: term)
+  private func header(_ revision: Revision, _ term: Term) -> EtcdResponseHeader {
+    EtcdResponseHeader(
+      cluster: server.cluster, member: node.header.node, revision: revision, term: term)
   }
 }
 
 extension ClientReply.Body {
   /// The status to report if this is not the response that was expected.
-  var status: Status { Status(failure) }
+  var status: GRPCStatus { GRPCStatus(failure) }
 }

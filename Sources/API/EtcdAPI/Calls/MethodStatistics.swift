@@ -1,6 +1,6 @@
 internal import NIOCore
 
-/// What the calls of one method have done, in the terms of etcd's `grpc_server_*` metrics.
+/// Call counts and latencies of one method, for etcd's `grpc_server_*` metrics.
 package final class MethodStatistics {
   /// Upper bounds of the latency buckets in seconds; Prometheus's default, as in etcd.
   package static let bounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
@@ -9,12 +9,13 @@ package final class MethodStatistics {
   package let method: String
   package let type: String
   package private(set) var started: UInt64 = 0
-  /// Unary calls by bucket; the last has no bound.
+  /// The number of unary calls in each latency bucket. The last bucket is `+Inf`.
   package private(set) var latencies = [UInt64](repeating: 0, count: bounds.count + 1)
   package private(set) var seconds = 0.0
-  private var ended = [UInt64](repeating: 0, count: Int(Status.Code.unauthenticated.rawValue) + 1)
+  private var ended = [UInt64](
+    repeating: 0, count: Int(GRPCStatus.Code.unauthenticated.rawValue) + 1)
 
-  init(_ method: Method) {
+  init(_ method: RPCMethod) {
     let parts = method.path.split(separator: "/").map(String.init)
     (service, self.method, type) = (parts[0], parts[1], method.kind.rawValue)
   }
@@ -23,13 +24,13 @@ package final class MethodStatistics {
   package var handled: [(code: String, count: UInt64)] {
     ended.indices.compactMap { number in
       guard number == 0 || ended[number] > 0 else { return nil }
-      return Status.Code(rawValue: UInt8(number)).map { ($0.name, ended[number]) }
+      return GRPCStatus.Code(rawValue: UInt8(number)).map { ($0.name, ended[number]) }
     }
   }
 
   func start() { started += 1 }
 
-  func finish(_ code: Status.Code, after time: TimeAmount?) {
+  func finish(_ code: GRPCStatus.Code, after time: TimeAmount?) {
     ended[Int(code.rawValue)] += 1
     guard let time else { return }
     let duration = Double(time.nanoseconds) / 1e9

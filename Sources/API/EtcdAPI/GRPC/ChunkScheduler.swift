@@ -1,7 +1,7 @@
 internal import NIOCore
 
-/// Gives the streams of all connections turns to encode or decompress a chunk, and leaves the event
-/// loop to its other work in between. One fast client could otherwise keep it for seconds.
+/// Schedules chunk encoding and decompression round-robin across all streams, yielding to the event
+/// loop in between. One fast client could otherwise block the loop for seconds.
 final class ChunkScheduler {
   private let loop: any EventLoop
   private var ready = CircularBuffer<() -> Int>()
@@ -18,11 +18,11 @@ final class ChunkScheduler {
   }
 
   private func run() {
-    var budget = Limits.chunkBytesAtOnce
+    var budget = Limits.chunkBytesPerIteration
     while budget > 0, let step = ready.popFirst() { budget -= step() }
     isScheduled = !ready.isEmpty
     guard isScheduled else { return }
-    // A task without a delay would run before the loop has looked at its sockets.
+    // A task without a delay would run before the event loop polls its sockets.
     loop.assumeIsolated().scheduleTask(in: .microseconds(50)) { self.run() }
   }
 }

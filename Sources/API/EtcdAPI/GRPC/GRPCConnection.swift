@@ -4,8 +4,8 @@ internal import NIOCore
 internal import NIOHPACK
 internal import NIOHTTP2
 
-/// The calls of one client over HTTP/2. Lives on the server's event loop, behind the handler that
-/// knows the protocol and holds back what the client has no room for, each stream by itself.
+/// The channel handler for one client's gRPC calls. Runs on the server's event loop, after
+/// `NIOHTTP2Handler`, which handles framing and per-stream flow control.
 final class GRPCConnection: ChannelInboundHandler {
   typealias InboundIn = HTTP2Frame
   typealias OutboundOut = HTTP2Frame
@@ -13,25 +13,26 @@ final class GRPCConnection: ChannelInboundHandler {
   let server: EtcdServer
   private var context: ChannelHandlerContext?
   private var streams: [HTTP2StreamID: GRPCStream] = [:]
-  private var isMarked = false
+  private var isFlushScheduled = false
   private var isDraining = false
   private var received = 0
-  /// Complete requests that wait for the client to take earlier responses.
+  /// Complete requests that are held back until the client reads earlier responses.
   private var blocked = CircularBuffer<HTTP2StreamID>()
-  private var pings = Limits.pingsPerSecond
-  let responses = Admission(capacity: Limits.connectionResponseBytes)
-  /// Of complete requests that have not started. They close the window, so the client waits too.
+  private var pingBudget = Limits.pingsPerSecond
+  let responseBudget = WeightedSemaphore(capacity: Limits.connectionResponseBytes)
+  /// The size of complete requests that have not started. While it is high, the flow-control window
+  /// is not replenished.
   var waitingBytes = 0 {
     didSet { if waitingBytes < oldValue { openWindow() } }
   }
-  /// Of the responses to single calls that the client has not taken.
+  /// The size of unsent responses, excluding those of long-lived streams.
   var unsentBytes = 0 {
     didSet { server.unsentBytes += unsentBytes - oldValue }
   }
-  /// Seconds since the client was heard.
-  private var silence = 0
+  /// Seconds since the last frame from the client.
+  private var idleSeconds = 0
 
-  /// What the connection itself says of the client.
+  /// The identity in the client's TLS certificate, if any.
   private let credential: Credential?
 
   init(_ server: EtcdServer, _ credential: Credential?) {
@@ -42,18 +43,19 @@ final class GRPCConnection: ChannelInboundHandler {
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
     server.connections[ObjectIdentifier(self)] = self
-    // The handler before this one has written the settings; this makes room for several messages.
-    admit(Limits.connectionWindow, on: .rootStream)
+    // `NIOHTTP2Handler` has already sent SETTINGS. Enlarge the connection window to fit several
+    // messages.
+    sendWindowUpdate(Limits.connectionWindow, on: .rootStream)
   }
 
-  func handlerRemoved(context: ChannelHandlerContext) { forget() }
+  func handlerRemoved(context: ChannelHandlerContext) { cleanUp() }
 
   func channelInactive(context: ChannelHandlerContext) {
-    forget()
+    cleanUp()
     context.fireChannelInactive()
   }
 
-  private func forget() {
+  private func cleanUp() {
     context = nil
     server.connections[ObjectIdentifier(self)] = nil
     let open = streams.values
@@ -62,13 +64,13 @@ final class GRPCConnection: ChannelInboundHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    // What concerns one stream was answered by a reset of it.
+    // A stream error has already been handled by resetting that stream.
     guard !(error is NIOHTTP2Errors.StreamError) else { return }
     context.close(promise: nil)
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    // Each call brings several events, and a cast that fails is slow.
+    // Compare the type first: each call triggers several events, and a failing cast is slow.
     if type(of: event) == StreamClosedEvent.self, let closed = event as? StreamClosedEvent {
       remove(closed.streamID)
       if isDraining, streams.isEmpty { context.close(promise: nil) }
@@ -77,7 +79,7 @@ final class GRPCConnection: ChannelInboundHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let frame = unwrapInboundIn(data)
-    silence = 0
+    idleSeconds = 0
     switch frame.payload {
     case .headers(let head):
       guard streams[frame.streamID] == nil else { return }
@@ -95,15 +97,15 @@ final class GRPCConnection: ChannelInboundHandler {
   }
 
   private func open(_ id: HTTP2StreamID, _ head: GRPCRequestHead, isLast: Bool) {
-    guard head.isPost else { return refuse(id, status: "405") }
-    guard head.isGRPC else { return refuse(id, status: "415") }
+    guard head.isPost else { return reject(id, status: "405") }
+    guard head.isGRPC else { return reject(id, status: "415") }
     let stream = GRPCStream(id, on: self, head)
     allowPing()
     streams[id] = stream
-    do throws(Status) {
-      if let coding = head.coding, coding != "gzip" {
-        throw Status(
-          .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(coding)\"")
+    do throws(GRPCStatus) {
+      if let encoding = head.encoding, encoding != "gzip" {
+        throw GRPCStatus(
+          .unimplemented, "grpc: Decompressor is not installed for grpc-encoding \"\(encoding)\"")
       }
       if head.needsLeader, server.node.leader == nil { throw .noLeader }
       stream.begin(
@@ -115,7 +117,7 @@ final class GRPCConnection: ChannelInboundHandler {
     if isLast { stream.receive(ByteBuffer(), isLast: true) }
   }
 
-  private func refuse(_ id: HTTP2StreamID, status: String) {
+  private func reject(_ id: HTTP2StreamID, status: String) {
     write(.headers(.init(headers: [":status": status], endStream: true)), on: id)
   }
 
@@ -131,10 +133,11 @@ final class GRPCConnection: ChannelInboundHandler {
 
   // MARK: Backpressure
 
-  /// Starts the call of a complete request, unless the client does not take its responses.
+  /// Starts the call for a complete request, or queues it if the client is not reading its
+  /// responses.
   func start(_ stream: GRPCStream) {
     guard isBackedUp || !blocked.isEmpty else { return stream.start() }
-    // Cancelled streams stay in the queue until it moves.
+    // Canceled streams are not removed from the queue eagerly, so compact it when it grows.
     if blocked.count > 2 * Limits.streams {
       blocked = CircularBuffer(blocked.filter { streams[$0] != nil })
     }
@@ -146,22 +149,25 @@ final class GRPCConnection: ChannelInboundHandler {
   }
 
   private var isBackedUp: Bool {
-    let isScarce = server.unsentBytes >= Limits.nodeUnsentBytes
-    return unsentBytes >= (isScarce ? Limits.scarceUnsentBytes : Limits.unsentBytes)
+    let isUnderPressure = server.unsentBytes >= Limits.nodeUnsentBytes
+    return unsentBytes >= (isUnderPressure ? Limits.unsentBytesUnderPressure : Limits.unsentBytes)
   }
 
   private func openWindow() {
     guard received > Limits.connectionWindow / 2, waitingBytes < Limits.waitingBytes else { return }
-    admit(received, on: .rootStream)
+    sendWindowUpdate(received, on: .rootStream)
     received = 0
   }
 
-  private func allowPing(_ count: Int = 1) { pings = min(pings + count, Limits.savedPings) }
+  private func allowPing(_ count: Int = 1) {
+    pingBudget = min(pingBudget + count, Limits.pingBurst)
+  }
 
-  /// Other frames that cost work and belong to no call count too.
+  /// Charges a PING, SETTINGS or PRIORITY frame to the ping budget, and closes the connection when
+  /// that is exhausted.
   private func countPing() {
-    pings -= 1
-    guard pings == -1 else { return }
+    pingBudget -= 1
+    guard pingBudget == -1 else { return }
     let reason = ByteBuffer(string: "too_many_pings")
     write(
       .goAway(lastStreamID: .maxID, errorCode: .enhanceYourCalm, opaqueData: reason),
@@ -175,62 +181,62 @@ final class GRPCConnection: ChannelInboundHandler {
   func write(_ payload: HTTP2Frame.FramePayload, on stream: HTTP2StreamID) {
     guard let context else { return }
     context.write(wrapOutboundOut(HTTP2Frame(streamID: stream, payload: payload)), promise: nil)
-    mark()
+    scheduleFlush()
   }
 
-  /// - Parameter taken: called when the bytes have left; not when the stream has ended before.
-  func write(_ bytes: ByteBuffer, on stream: HTTP2StreamID, taken: (() -> Void)?) {
+  /// - Parameter onSent: Called once the bytes are written. Not called if the stream ends first.
+  func write(_ bytes: ByteBuffer, on stream: HTTP2StreamID, onSent: (() -> Void)?) {
     server.sentBytes += UInt64(bytes.readableBytes)
     // A long message arrives in many frames, and each may prompt a ping.
     allowPing(1 + bytes.readableBytes >> 14)
     let payload = HTTP2Frame.FramePayload.data(.init(data: .byteBuffer(bytes)))
-    guard let context, let taken else { return write(payload, on: stream) }
+    guard let context, let onSent else { return write(payload, on: stream) }
     let promise = context.eventLoop.makePromise(of: Void.self)
-    promise.futureResult.assumeIsolated().whenSuccess(taken)
+    promise.futureResult.assumeIsolated().whenSuccess(onSent)
     context.write(wrapOutboundOut(HTTP2Frame(streamID: stream, payload: payload)), promise: promise)
-    mark()
+    scheduleFlush()
   }
 
   func flush() { context?.flush() }
 
-  /// The client may send so many bytes more.
-  func admit(_ count: Int, on stream: HTTP2StreamID) {
+  /// Allows the client to send `count` more bytes.
+  func sendWindowUpdate(_ count: Int, on stream: HTTP2StreamID) {
     write(.windowUpdate(windowSizeIncrement: count), on: stream)
   }
 
-  // One flush at the end of a turn, however many answers it brought.
-  private func mark() {
-    guard !isMarked, let context else { return }
-    isMarked = true
+  // Coalesces all writes of an event-loop iteration into one flush.
+  private func scheduleFlush() {
+    guard !isFlushScheduled, let context else { return }
+    isFlushScheduled = true
     context.eventLoop.assumeIsolated().execute {
-      self.isMarked = false
+      self.isFlushScheduled = false
       self.context?.flush()
     }
   }
 
-  // MARK: Ending
+  // MARK: Timeouts and shutdown
 
-  /// A second has passed.
+  /// Called once per second to reset stalled streams and send keepalive pings.
   func tick() {
-    silence += 1
+    idleSeconds += 1
     allowPing(Limits.pingsPerSecond)
     for stream in Array(streams.values) where stream.isStalled() { reset(stream.id, .cancel) }
     startBlocked()
-    if silence == Limits.secondsUntilPing {
+    if idleSeconds == Limits.secondsUntilPing {
       write(.ping(HTTP2PingData(withInteger: 0), ack: false), on: .rootStream)
     }
-    // Its watches would be held for ever: TCP alone notices much later, or never.
-    if silence >= Limits.secondsUntilGone { context?.close(promise: nil) }
+    // A dead client's watches would otherwise leak, because TCP detects it much later or never.
+    if idleSeconds >= Limits.secondsUntilDisconnect { context?.close(promise: nil) }
   }
 
-  /// Calls that rely on a leader go to another node.
-  func endLeaderless() {
+  /// Fails the calls that set `hasleader`, so that their clients switch to another node.
+  func failCallsRequiringLeader() {
     for stream in Array(streams.values) where stream.needsLeader {
       stream.fail(.noLeader)
     }
   }
 
-  /// Asks the client to go elsewhere; what it has asked is answered first.
+  /// Sends GOAWAY, and closes the connection once its pending calls complete.
   func drain() {
     guard let context, !isDraining else { return }
     isDraining = true

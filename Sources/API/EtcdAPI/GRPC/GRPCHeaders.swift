@@ -1,21 +1,21 @@
 internal import NIOCore
 internal import NIOHPACK
 
-/// The heads of gRPC's answers.
+/// The headers and trailers of gRPC responses.
 enum GRPCHeaders {
-  static let answer: HPACKHeaders = [":status": "200", "content-type": "application/grpc"]
+  static let response: HPACKHeaders = [":status": "200", "content-type": "application/grpc"]
   static let success: HPACKHeaders = ["grpc-status": "0"]
 
-  static func trailers(_ status: Status) -> HPACKHeaders {
+  static func trailers(_ status: GRPCStatus) -> HPACKHeaders {
     guard status != .ok else { return success }
     return [
       "grpc-status": "\(status.code.rawValue)", "grpc-message": escaped(status.message),
     ]
   }
 
-  /// An error before anything was answered: head and trailers in one.
-  static func refusal(_ status: Status) -> HPACKHeaders {
-    var headers = answer
+  /// Returns a Trailers-Only response, for a call that ends before sending any message.
+  static func trailersOnly(_ status: GRPCStatus) -> HPACKHeaders {
+    var headers = response
     headers.add(contentsOf: trailers(status))
     return headers
   }

@@ -2,14 +2,14 @@ internal import ClientProtocol
 internal import ClientServices
 internal import NIOHPACK
 
-/// What the head of a request says, read in one pass. HTTP/2 has its names in lower case.
+/// The headers of a gRPC request, parsed in one pass. HTTP/2 header names are always lowercase.
 struct GRPCRequestHead {
   private(set) var isPost = false
   private(set) var isGRPC = false
   private(set) var path = ""
   private(set) var needsLeader = false
-  /// How its messages are compressed; nil: not at all.
-  private(set) var coding: String?
+  /// The `grpc-encoding` of the messages, or nil if they are uncompressed.
+  private(set) var encoding: String?
   private var timeoutText: String?
   private var token: String?
 
@@ -22,14 +22,14 @@ struct GRPCRequestHead {
       case 9 where name == "hasleader": needsLeader = value == "true"
       case 12 where name == "content-type": isGRPC = value.hasPrefix("application/grpc")
       case 12 where name == "grpc-timeout": timeoutText = value
-      case 13 where name == "grpc-encoding": coding = value == "identity" ? nil : value
+      case 13 where name == "grpc-encoding": encoding = value == "identity" ? nil : value
       case 13 where name == "authorization": token = token ?? value
       default: break
       }
     }
   }
 
-  /// etcd's clients send their token in either field.
+  /// etcd clients send their token in either the `token` or the `authorization` header.
   var credential: Credential? {
     guard let text = token else { return nil }
     for (scheme, isBasic) in [("Basic ", true), ("Bearer ", false)] where text.hasPrefix(scheme) {
@@ -39,11 +39,12 @@ struct GRPCRequestHead {
     return .token(Array(text.utf8)[...])
   }
 
-  /// Milliseconds that a client waits: up to eight digits and a unit. Nil when it names none.
-  func timeout() throws(Status) -> UInt32? {
+  /// Parses `grpc-timeout` (up to eight digits and a unit) into milliseconds. Returns nil if it is
+  /// absent.
+  func timeout() throws(GRPCStatus) -> UInt32? {
     guard let text = timeoutText else { return nil }
     guard let number = UInt64(text.dropLast()), text.utf8.count <= 9, let unit = text.utf8.last
-    else { throw Status(.invalidArgument, "malformed grpc-timeout") }
+    else { throw GRPCStatus(.invalidArgument, "malformed grpc-timeout") }
     let milliseconds: UInt64
     switch unit {
     case UInt8(ascii: "H"): milliseconds = number * 3_600_000
@@ -52,7 +53,7 @@ struct GRPCRequestHead {
     case UInt8(ascii: "m"): milliseconds = number
     case UInt8(ascii: "u"): milliseconds = number / 1000
     case UInt8(ascii: "n"): milliseconds = number / 1_000_000
-    case _: throw Status(.invalidArgument, "malformed grpc-timeout")
+    case _: throw GRPCStatus(.invalidArgument, "malformed grpc-timeout")
     }
     return UInt32(clamping: max(1, milliseconds))
   }

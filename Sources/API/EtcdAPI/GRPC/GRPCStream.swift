@@ -8,31 +8,32 @@ final class GRPCStream: CallOutput {
   let id: HTTP2StreamID
   private let connection: GRPCConnection
   private var decoder: MessageDecoder
-  private var call: OpenCall?
+  private var call: ActiveCall?
   /// Nil until there is a large message.
   private var queue: ResponseQueue?
-  private var hasAnswered = false
+  private var hasResponded = false
   private var isLongLived = false
   private var hasInputEnded = false
   private var isDecodeScheduled = false
-  private var isOver = false
-  /// Bytes that came since the client was last told to go on.
+  private var isFinished = false
+  /// Bytes received since the last WINDOW_UPDATE.
   private var received = 0
   /// Bytes of the messages that the call keeps until it starts.
   private var requestBytes = 0
-  /// Bytes that wait for the rest of their request.
-  private var unfinished = 0 {
-    didSet { connection.server.unfinishedBytes += unfinished - oldValue }
+  /// The buffered bytes of an incomplete request.
+  private var partialRequestBytes = 0 {
+    didSet { connection.server.partialRequestBytes += partialRequestBytes - oldValue }
   }
-  /// Bytes of a complete request that waits for its turn.
-  private var waiting = 0 {
-    didSet { connection.waitingBytes += waiting - oldValue }
+  /// The size of a complete request that is queued and has not started.
+  private var waitingBytes = 0 {
+    didSet { connection.waitingBytes += waitingBytes - oldValue }
   }
-  /// Bytes of responses that the client has not taken.
-  private var unsent = 0
-  private var callPermit: Admission.Permit?
-  private var responsePermits: (connection: Admission.Permit, node: Admission.Permit)?
-  /// Whether it must end when the node knows no leader for long.
+  /// Response bytes that the client has not read yet.
+  private var unsentBytes = 0
+  private var callPermit: WeightedSemaphore.Permit?
+  private var responsePermits:
+    (connection: WeightedSemaphore.Permit, node: WeightedSemaphore.Permit)?
+  /// Whether the call must fail if the node has no leader for several seconds (`hasleader`).
   let needsLeader: Bool
 
   init(_ id: HTTP2StreamID, on connection: GRPCConnection, _ head: GRPCRequestHead) {
@@ -41,18 +42,18 @@ final class GRPCStream: CallOutput {
     needsLeader = head.needsLeader
     decoder = MessageDecoder()
     decoder.limit = connection.server.settings.messageBytes
-    decoder.isCompressed = head.coding != nil
+    decoder.isCompressed = head.encoding != nil
   }
 
-  func begin(_ call: OpenCall) {
+  func begin(_ call: ActiveCall) {
     isLongLived = call.isLongLived
-    if !isOver { self.call = call }
+    if !isFinished { self.call = call }
   }
 
   // MARK: Receiving
 
   func receive(_ part: ByteBuffer, isLast: Bool) {
-    guard !isOver else { return }
+    guard !isFinished else { return }
     decoder.add(part)
     received += part.readableBytes
     hasInputEnded = isLast
@@ -60,14 +61,15 @@ final class GRPCStream: CallOutput {
       while decodeMessage() != nil {}
       return didDecode()
     }
-    if hold(requestBytes + decoder.count) { scheduleDecode() }
+    if accountForInput(requestBytes + decoder.count) { scheduleDecode() }
   }
 
-  /// A few bytes can take milliseconds to decompress, so each message waits for its turn.
+  /// Decodes through the chunk scheduler, because even a few bytes can take milliseconds to
+  /// decompress.
   private func scheduleDecode() {
     guard !isDecodeScheduled else { return }
     isDecodeScheduled = true
-    connection.server.chunks.add { [self] in
+    connection.server.chunkScheduler.add { [self] in
       isDecodeScheduled = false
       let size = decodeMessage()
       if size == nil { didDecode() } else { scheduleDecode() }
@@ -78,9 +80,9 @@ final class GRPCStream: CallOutput {
   /// Passes the next whole message to the call.
   /// - Returns: its size; nil if there is none.
   private func decodeMessage() -> Int? {
-    do throws(Status) {
-      guard !isOver, let message = try decoder.next() else { return nil }
-      guard unsent < Limits.streamUnsentBytes else { throw .tooManyRequests }
+    do throws(GRPCStatus) {
+      guard !isFinished, let message = try decoder.next() else { return nil }
+      guard unsentBytes < Limits.streamUnsentBytes else { throw .tooManyRequests }
       requestBytes = call?.buffersInput == true ? requestBytes + message.count : 0
       call?.receive(message)
       return message.count
@@ -90,10 +92,13 @@ final class GRPCStream: CallOutput {
     }
   }
 
-  /// - Returns: false if the node has no room for so many bytes, and the call has failed.
-  private func hold(_ bytes: Int) -> Bool {
-    unfinished = bytes
-    guard bytes > 0, connection.server.unfinishedBytes > Limits.unfinishedBytes else { return true }
+  /// - Returns: False if buffering `bytes` exceeds the node's limit, in which case the call has
+  ///   been failed.
+  private func accountForInput(_ bytes: Int) -> Bool {
+    partialRequestBytes = bytes
+    guard bytes > 0, connection.server.partialRequestBytes > Limits.partialRequestBytes else {
+      return true
+    }
     fail(.tooManyRequests)
     return false
   }
@@ -101,81 +106,84 @@ final class GRPCStream: CallOutput {
   private func didDecode() {
     // The window bounds a complete request, unless it was compressed.
     let isBounded = hasInputEnded && !decoder.isCompressed
-    guard !isOver, hold(isBounded ? 0 : requestBytes + decoder.count) else { return }
+    guard !isFinished, accountForInput(isBounded ? 0 : requestBytes + decoder.count) else { return }
     if hasInputEnded, isLongLived {
       call?.inputEnded()
     } else if hasInputEnded {
-      waiting = requestBytes
+      waitingBytes = requestBytes
       connection.start(self)
     } else if received > Limits.streamWindow / 2 {
-      connection.admit(received, on: id)
+      connection.sendWindowUpdate(received, on: id)
       received = 0
     }
   }
 
   /// Starts the call of a complete request, as soon as the node has room for it.
   func start() {
-    guard !isOver else { return }
-    let permit = Admission.Permit(weight: max(requestBytes, Limits.callBytes))
+    guard !isFinished else { return }
+    let permit = WeightedSemaphore.Permit(weight: max(requestBytes, Limits.callBytes))
     callPermit = permit
-    connection.server.calls.acquire(permit) { [self] in
-      waiting = 0
+    connection.server.callBudget.acquire(permit) { [self] in
+      waitingBytes = 0
       call?.inputEnded()
     }
   }
 
   // MARK: Sending
 
-  func send(_ message: [UInt8], taken: (() -> Void)?) {
-    send(FieldWriter(encoded: message), taken: taken)
+  func send(_ message: [UInt8], onSent: (() -> Void)?) {
+    send(ProtobufWriter(encoded: message), onSent: onSent)
   }
 
-  func send(_ message: FieldWriter, taken: (() -> Void)?) {
-    guard !isOver else { return }
-    if !hasAnswered {
-      hasAnswered = true
-      connection.write(.headers(.init(headers: GRPCHeaders.answer)), on: id)
+  func send(_ message: ProtobufWriter, onSent: (() -> Void)?) {
+    guard !isFinished else { return }
+    if !hasResponded {
+      hasResponded = true
+      connection.write(.headers(.init(headers: GRPCHeaders.response)), on: id)
     }
-    let taken = taken ?? track(message.bytes.count + Limits.unsentOverhead)
+    let onSent = onSent ?? trackUnsent(message.bytes.count + Limits.unsentOverhead)
     guard message.splices.isEmpty, message.size <= Limits.chunkBytes, queue?.isEmpty ?? true else {
       if queue == nil { queue = ResponseQueue(id, on: connection) }
-      return queue?.append(message, taken: taken) ?? ()
+      return queue?.append(message, onSent: onSent) ?? ()
     }
     var frame = ByteBufferAllocator().buffer(capacity: message.size + 5)
     frame.writeInteger(UInt8(0))
     frame.writeInteger(UInt32(message.size))
     frame.writeBytes(message.bytes)
-    connection.write(frame, on: id, taken: taken)
+    connection.write(frame, on: id, onSent: onSent)
   }
 
-  /// Counts a response whose sender does not wait for it to leave. A stream that goes on answers
-  /// for its own, so that a stalled watch holds up no other call.
-  /// - Returns: what to do when it has left; nil if the end of the stream says so.
-  private func track(_ bytes: Int) -> (() -> Void)? {
-    unsent += bytes
-    guard !isLongLived else { return { self.unsent -= bytes } }
+  /// Accounts for a response whose sender does not wait for it to be written. A long-lived stream
+  /// is accounted separately from its connection, so that a stalled watch blocks no other call.
+  /// - Returns: The callback to run once the response is written, or nil if the bytes are released
+  ///   when the stream closes.
+  private func trackUnsent(_ bytes: Int) -> (() -> Void)? {
+    unsentBytes += bytes
+    guard !isLongLived else { return { self.unsentBytes -= bytes } }
     connection.unsentBytes += bytes
     return nil
   }
 
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) {
-    guard !isOver else { return }
+    guard !isFinished else { return }
     guard responsePermits == nil else { return body() }
-    let (own, shared) = (Admission.Permit(weight: bytes), Admission.Permit(weight: bytes))
-    responsePermits = (own, shared)
-    // From here on it waits for clients, not for the node.
+    let (connectionPermit, nodePermit) = (
+      WeightedSemaphore.Permit(weight: bytes), WeightedSemaphore.Permit(weight: bytes)
+    )
+    responsePermits = (connectionPermit, nodePermit)
+    // From here on the call waits for clients rather than the node, so free its slot.
     releaseCallPermit()
-    connection.responses.acquire(own) { [server = connection.server] in
-      server.responses.acquire(shared, body)
+    connection.responseBudget.acquire(connectionPermit) { [server = connection.server] in
+      server.responseBudget.acquire(nodePermit, body)
     }
   }
 
   // MARK: Ending
 
-  func end(_ status: Status) {
-    guard !isOver else { return }
+  func end(_ status: GRPCStatus) {
+    guard !isFinished else { return }
     close()
-    let headers = hasAnswered ? GRPCHeaders.trailers(status) : GRPCHeaders.refusal(status)
+    let headers = hasResponded ? GRPCHeaders.trailers(status) : GRPCHeaders.trailersOnly(status)
     let trailers = HTTP2Frame.FramePayload.headers(.init(headers: headers, endStream: true))
     if let queue, !queue.isEmpty { return queue.finish(with: trailers) }
     connection.write(trailers, on: id)
@@ -186,46 +194,46 @@ final class GRPCStream: CallOutput {
   // After CANCEL, etcd's client would close its watches instead of resuming them.
   func abort() { connection.reset(id, .internalError) }
 
-  /// Ends a call that would go on.
-  func fail(_ status: Status) {
+  /// Ends a running call with an error.
+  func fail(_ status: GRPCStatus) {
     if let call { call.end(status) } else { end(status) }
   }
 
-  /// The node stops: what would go on for long ends, and goes on at another node.
+  /// Ends a long-lived call during shutdown, so that the client resumes it on another node.
   func drain() {
     if isLongLived { fail(.stopped) }
   }
 
-  /// A second has passed.
-  /// - Returns: whether it holds memory that others may wait for, and its client takes nothing.
+  /// Must be called once per second.
+  /// - Returns: Whether the stream holds reserved memory while its client has stopped reading.
   func isStalled() -> Bool { responsePermits != nil && queue?.isStalled() == true }
 
-  /// The stream is closed: its responses have left, or the client has cancelled it or is gone.
+  /// Releases the stream's resources after it has completed, been canceled or lost its connection.
   func remove() {
     let call = call
-    if !isOver { close() }
+    if !isFinished { close() }
     call?.stop()
     queue.take()?.cancel()
     releaseResponsePermits()
-    if !isLongLived { connection.unsentBytes -= unsent }
+    if !isLongLived { connection.unsentBytes -= unsentBytes }
   }
 
   private func close() {
-    isOver = true
+    isFinished = true
     call = nil
     decoder = MessageDecoder()
-    if unfinished > 0 { unfinished = 0 }
-    if waiting > 0 { waiting = 0 }
+    if partialRequestBytes > 0 { partialRequestBytes = 0 }
+    if waitingBytes > 0 { waitingBytes = 0 }
     releaseCallPermit()
   }
 
   private func releaseCallPermit() {
-    if let permit = callPermit.take() { connection.server.calls.release(permit) }
+    if let permit = callPermit.take() { connection.server.callBudget.release(permit) }
   }
 
   private func releaseResponsePermits() {
     guard let permits = responsePermits.take() else { return }
-    connection.server.responses.release(permits.node)
-    connection.responses.release(permits.connection)
+    connection.server.responseBudget.release(permits.node)
+    connection.responseBudget.release(permits.connection)
   }
 }

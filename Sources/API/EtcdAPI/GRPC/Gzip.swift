@@ -3,8 +3,8 @@ internal import CZlib
 
 /// Decompresses the messages of clients that send `grpc-encoding: gzip`.
 enum Gzip {
-  /// - Throws: if it is damaged, or longer than `limit` when it is decompressed.
-  static func decompress(_ input: Bytes, limit: Int) throws(Status) -> Bytes {
+  /// - Throws: If the input is corrupt or decompresses to more than `limit` bytes.
+  static func decompress(_ input: Bytes, limit: Int) throws(GRPCStatus) -> Bytes {
     var stream = z_stream()
     var (output, code) = ([UInt8](), Z_OK)
     var block = [UInt8](repeating: 0, count: Limits.smallResponseBytes)
@@ -27,11 +27,11 @@ enum Gzip {
       }
     }
     guard output.count <= limit else {
-      throw Status(
+      throw GRPCStatus(
         .resourceExhausted, "grpc: received message after decompression larger than max (\(limit))")
     }
     guard code == Z_STREAM_END, stream.avail_in == 0 else {
-      throw Status(.invalidArgument, "grpc: failed to decompress the received message")
+      throw GRPCStatus(.invalidArgument, "grpc: failed to decompress the received message")
     }
     return output[...]
   }

@@ -6,10 +6,10 @@ internal import NIOHTTP2
 final class ResponseQueue {
   private let stream: HTTP2StreamID
   private weak var connection: GRPCConnection?
-  private var messages = CircularBuffer<(message: FieldWriter, taken: (() -> Void)?)>()
-  /// Of the first message, once that has begun.
+  private var messages = CircularBuffer<(message: ProtobufWriter, taken: (() -> Void)?)>()
+  /// The encoder of the first message, once its encoding has started.
   private var encoder: MessageEncoder?
-  /// A chunk is scheduled or on its way.
+  /// Whether a chunk is scheduled or being written.
   private var isBusy = false
   private var trailers: HTTP2Frame.FramePayload?
   private var secondsWaited = 0
@@ -21,8 +21,8 @@ final class ResponseQueue {
 
   var isEmpty: Bool { messages.isEmpty }
 
-  func append(_ message: FieldWriter, taken: (() -> Void)?) {
-    messages.append((message, taken))
+  func append(_ message: ProtobufWriter, onSent: (() -> Void)?) {
+    messages.append((message, onSent))
     schedule()
   }
 
@@ -34,21 +34,21 @@ final class ResponseQueue {
     messages.removeAll()
   }
 
-  /// A second has passed.
-  /// - Returns: whether the client has stopped taking chunks.
+  /// Must be called once per second.
+  /// - Returns: Whether the client has stopped reading.
   func isStalled() -> Bool {
     secondsWaited = isBusy ? secondsWaited + 1 : 0
     return secondsWaited >= Limits.secondsUntilStalled
   }
 
-  /// - Returns: the bytes that it has written.
+  /// - Returns: The number of bytes written.
   private func writeChunk() -> Int {
     guard let connection, let first = messages.first else { return 0 }
-    // With room for one more key, and so that the buffer, a power of two, is not half empty.
+    // Leave room for one more key, so that the buffer's power-of-two capacity does not double.
     let limit = Limits.chunkBytes - Limits.smallResponseBytes
-    var chunk = FieldWriter(capacity: min(Limits.chunkBytes, first.message.size + 5))
+    var chunk = ProtobufWriter(capacity: min(Limits.chunkBytes, first.message.size + 5))
     var callbacks: [() -> Void] = []
-    while chunk.size < limit, let (message, taken) = messages.first {
+    while chunk.size < limit, let (message, onSent) = messages.first {
       if encoder == nil {
         chunk.append(raw: MessageDecoder.prefix(length: message.size))
         encoder = MessageEncoder(message)
@@ -56,7 +56,7 @@ final class ResponseQueue {
       guard encoder?.write(to: &chunk, upTo: limit) == true else { break }
       encoder = nil
       messages.removeFirst()
-      if let taken { callbacks.append(taken) }
+      if let onSent { callbacks.append(onSent) }
     }
     connection.write(ByteBuffer(bytes: chunk.bytes), on: stream) { [self] in
       (isBusy, secondsWaited) = (false, 0)
@@ -71,6 +71,6 @@ final class ResponseQueue {
   private func schedule() {
     guard !isBusy, !messages.isEmpty, let connection else { return }
     isBusy = true
-    connection.server.chunks.add(writeChunk)
+    connection.server.chunkScheduler.add(writeChunk)
   }
 }

@@ -7,25 +7,26 @@ internal import KeyValueStore
 extension CallContext {
   /// Reads one range for the client.
   func read(
-    _ range: RangeRequest, _ completion: @escaping (Result<(KeySelection, Header), Status>) -> Void
-  ) throws(Status) {
+    _ range: RangeRequest,
+    _ completion: @escaping (Result<(KeySelection, EtcdResponseHeader), GRPCStatus>) -> Void
+  ) throws(GRPCStatus) {
     let job = RangeJob(request: range)
     let keys = try range.query().range
     authorize(keys, range.isSerializable ? .stale : .linearizable) { result in
       if case .failure(let status) = result { return completion(.failure(status)) }
-      func finish(_ result: Result<KeySelection, Status>, at revision: Revision) {
+      func finish(_ result: Result<KeySelection, GRPCStatus>, at revision: Revision) {
         var header = header
         header.revision = revision
         completion(result.map { ($0, header) })
       }
-      let present: StoreView
-      do throws(Status) { present = try view(reading: .ranges([keys])) } catch {
+      let currentView: StoreView
+      do throws(GRPCStatus) { currentView = try view(reading: .ranges([keys])) } catch {
         return completion(.failure(error))
       }
-      guard !job.isShort(in: present) else {
-        return finish(job.result(in: present), at: present.revision)
+      guard !job.isShort(in: currentView) else {
+        return finish(job.result(in: currentView), at: currentView.revision)
       }
-      reserve(job.footprint(in: present), toRead: .ranges([keys])) { opened in
+      reserve(job.footprint(in: currentView), toRead: .ranges([keys])) { opened in
         switch opened {
         case .failure(let status): completion(.failure(status))
         case .success(let view):
@@ -40,9 +41,9 @@ extension CallContext {
     }
   }
 
-  /// Reads ranges at the latest revision, linearizably. See `select`.
+  /// Reads several ranges linearizably from one view at the latest revision.
   func read(
-    _ ranges: [RangeRequest], _ completion: @escaping (Result<[KeySelection], Status>) -> Void
+    _ ranges: [RangeRequest], _ completion: @escaping (Result<[KeySelection], GRPCStatus>) -> Void
   ) {
     func check(_ rest: ArraySlice<RangeRequest>) {
       guard let range = rest.first else {
@@ -59,20 +60,21 @@ extension CallContext {
 
   /// Reads ranges from one view. Their results share `EtcdServer.transactionResponseBytes`.
   func select(
-    _ jobs: [RangeJob], _ completion: @escaping (Result<[KeySelection], Status>) -> Void
+    _ jobs: [RangeJob], _ completion: @escaping (Result<[KeySelection], GRPCStatus>) -> Void
   ) {
     guard !jobs.isEmpty else { return completion(.success([])) }
     // A job without a valid query fails without reading anything.
-    let scope = ProtectedView.Scope.ranges(jobs.compactMap { try? $0.request.query().range })
-    let present: StoreView
-    do throws(Status) { present = try view(reading: scope) } catch {
+    let scope = AccessControlledView.Scope.ranges(jobs.compactMap { try? $0.request.query().range })
+    let currentView: StoreView
+    do throws(GRPCStatus) { currentView = try view(reading: scope) } catch {
       return completion(.failure(error))
     }
     let limit = server.transactionResponseBytes
-    let isShort = jobs.count <= Limits.rangesAtOnce && jobs.allSatisfy { $0.isShort(in: present) }
+    let isShort =
+      jobs.count <= Limits.inlineRanges && jobs.allSatisfy { $0.isShort(in: currentView) }
     var (selections, bytes) = ([KeySelection](), 0)
     // One job at a time, so that a cancelled call stops and other calls get their turn.
-    func next(after result: Result<KeySelection, Status>?, in view: StoreView) {
+    func next(after result: Result<KeySelection, GRPCStatus>?, in view: StoreView) {
       if case .failure(let status)? = result { return completion(.failure(status)) }
       if case .success(let selection)? = result {
         selections.append(selection)
@@ -88,8 +90,8 @@ extension CallContext {
         next(after: $0, in: view)
       }
     }
-    guard !isShort else { return next(after: nil, in: present) }
-    let footprint = jobs.reduce(0) { $0 + $1.footprint(in: present) }
+    guard !isShort else { return next(after: nil, in: currentView) }
+    let footprint = jobs.reduce(0) { $0 + $1.footprint(in: currentView) }
     reserve(min(limit, footprint), toRead: scope) { opened in
       switch opened {
       case .failure(let status): completion(.failure(status))
@@ -100,7 +102,7 @@ extension CallContext {
 
   private func authorize(
     _ range: KeyRange, _ consistency: Consistency,
-    _ completion: @escaping (Result<Void, Status>) -> Void
+    _ completion: @escaping (Result<Void, GRPCStatus>) -> Void
   ) {
     submit(.read(RangeQuery(range: range, content: .countOnly), consistency)) { reply in
       guard case .range = reply.body else { return completion(.failure(reply.body.status)) }
@@ -110,7 +112,7 @@ extension CallContext {
 }
 
 extension RangeJob {
-  fileprivate func result(in view: StoreView) -> Result<KeySelection, Status> {
-    Result { () throws(Status) in try select(in: view) }
+  fileprivate func result(in view: StoreView) -> Result<KeySelection, GRPCStatus> {
+    Result { () throws(GRPCStatus) in try select(in: view) }
   }
 }

@@ -1,16 +1,16 @@
 internal import ClientProtocol
 internal import KeyValueStore
 
-/// The result of a range, as references to the store's records. It stays as it is whatever is
-/// written or compacted while it is being sent.
+/// The result of a range read, as references to the store's records. Unaffected by writes and
+/// compactions that happen while it is being sent.
 struct KeySelection: Sendable {
   let keys: ArraySlice<StoredKey>
   let hasValues: Bool
-  /// Of the keys as fields of a response.
+  /// The encoded size of the keys in a response, in bytes.
   let size: Int
-  /// The keys in the range, before filters and limit.
+  /// The number of keys in the range, before filters and the limit.
   var count: UInt64 = 0
-  /// Whether the limit has cut something off.
+  /// Whether the limit truncated the result.
   var more = false
   var revision = Revision(0)
 

@@ -1,7 +1,7 @@
 internal import ClientProtocol
 
-/// Builds the result of a range request from its keys: filters, then sorts, then limits. With a
-/// limit it holds few more keys than can be part of the result.
+/// Builds the result of a range request by filtering, sorting and limiting its keys. With a limit,
+/// memory use is proportional to the limit rather than the range.
 struct RangeCollector<Item: KeyFields> {
   private let request: RangeRequest
   private var items: [Item] = []
@@ -15,12 +15,12 @@ struct RangeCollector<Item: KeyFields> {
 
   /// - Parameter item: the next key, in the order of the request's query.
   mutating func add(_ item: Item) {
-    guard request.modRevisions.isOpen || request.modRevisions.admits(item.modRevision),
-      request.createRevisions.isOpen || request.createRevisions.admits(item.createRevision)
+    guard request.modRevisions.isUnbounded || request.modRevisions.contains(item.modRevision),
+      request.createRevisions.isUnbounded || request.createRevisions.contains(item.createRevision)
     else { return }
     items.append(item)
     guard request.limit > 0, items.count > request.limit else { return }
-    if request.isInKeyOrder || items.count / 2 > max(request.limit, Limits.sortedAtOnce) {
+    if request.isInKeyOrder || items.count / 2 > max(request.limit, Limits.minSortBatch) {
       sortAndLimit()
     }
   }
@@ -32,7 +32,7 @@ struct RangeCollector<Item: KeyFields> {
 
   /// The sort is stable, so ties stay in key order.
   private mutating func sortAndLimit() {
-    switch RangeRequest.Target(rawValue: request.target) {
+    switch RangeRequest.SortTarget(rawValue: request.target) {
     case .key, nil: break
     case .version: sort { $0.version < $1.version }
     case .create: sort { $0.createRevision < $1.createRevision }

@@ -10,25 +10,25 @@ struct RangeJob: Sendable {
   }
 
   let request: RangeRequest
-  /// The range in parts, in key order; nil: all of it, at the revision of the request.
+  /// The segments to read, in key order. If nil, the whole range is read at the request's revision.
   var segments: [Segment]?
-  /// The keys in all segments together, if that is known.
+  /// The total number of keys in all segments, if known.
   var count: UInt64?
 
-  /// Whether the event loop may run it.
+  /// Returns whether the read is cheap enough to run on the event loop.
   func isShort(in view: StoreView) -> Bool {
     guard var query = try? request.query() else { return true }
     // Even a few keys take long to sort if their values are large.
-    if request.target == RangeRequest.Target.value.rawValue { return false }
+    if request.target == RangeRequest.SortTarget.value.rawValue { return false }
     guard let segments else { return !view.isScan(query) }
-    return segments.count <= Limits.rangesAtOnce
+    return segments.count <= Limits.inlineRanges
       && segments.allSatisfy { segment in
         (query.range, query.revision) = (segment.range, segment.revision)
         return !view.isScan(query)
       }
   }
 
-  /// About the memory that its selection takes.
+  /// Returns the approximate memory use of the result, in bytes.
   func footprint(in view: StoreView) -> Int {
     guard let query = try? request.query(), !request.countOnly else { return 0 }
     let keys = count.map { Int($0) } ?? view.count(query.range, at: view.revision)
@@ -36,13 +36,13 @@ struct RangeJob: Sendable {
     return min(keys, limit) * MemoryLayout<StoredKey>.stride
   }
 
-  func select(in view: StoreView) throws(Status) -> KeySelection {
+  func select(in view: StoreView) throws(GRPCStatus) -> KeySelection {
     let query = try request.query()
     let parts = segments ?? [Segment(range: query.range, revision: query.revision ?? view.revision)]
-    do throws(StoreRefusal) {
+    do throws(StoreRejection) {
       for part in parts { try view.checkRevision(part.revision) }
     } catch {
-      throw Status(error)
+      throw GRPCStatus(error)
     }
     var collector = RangeCollector<StoredKey>(request)
     for part in query.order == .ascending ? parts : parts.reversed() where !request.countOnly {

@@ -1,19 +1,19 @@
 internal import ClientProtocol
 
 extension RangeRequest {
-  enum Target: Int { case key, version, create, mod, value }
+  enum SortTarget: Int { case key, version, create, mod, value }
 
   /// Whether the store's own order and limit produce the result, with nothing to filter or sort.
-  var isPlain: Bool { isInKeyOrder && modRevisions.isOpen && createRevisions.isOpen }
+  var isPlain: Bool { isInKeyOrder && modRevisions.isUnbounded && createRevisions.isUnbounded }
 
-  var isInKeyOrder: Bool { target == Target.key.rawValue }
+  var isInKeyOrder: Bool { target == SortTarget.key.rawValue }
   var isDescending: Bool { order == 2 }
 
   /// The query for the first page.
-  func query() throws(Status) -> RangeQuery {
+  func query() throws(GRPCStatus) -> RangeQuery {
     let range = try span.range()
-    guard Target(rawValue: target) != nil, 0...2 ~= order else { throw .badSort }
-    let needsValues = !keysOnly || target == Target.value.rawValue
+    guard SortTarget(rawValue: target) != nil, 0...2 ~= order else { throw .badSort }
+    let needsValues = !keysOnly || target == SortTarget.value.rawValue
     return RangeQuery(
       range: range, revision: revision > 0 ? Revision(UInt64(revision)) : nil,
       order: isInKeyOrder && isDescending ? .descending : .ascending,

@@ -2,66 +2,69 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
 
-/// `etcdserverpb.Auth`: users, roles and tokens. The cluster's own are meant, which `/v1` and kvctl
-/// know, too.
+/// `etcdserverpb.Auth`: users, roles and tokens, which are shared with the `/v1` API and kvctl.
 enum AuthService {
   static func logIn(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try AuthRequest(message)
-    // After "not enabled" a client goes on without a token, so a lagging node must not say it.
-    context.request.services.checkRequirement(expected: true) { isRequired in
-      guard isRequired else { return answer(.failure(.noAuthentication)) }
-      context.request.logIn(request.first, password: request.password) { result in
-        answer(
+    // After "authentication is not enabled" a client continues without a token, so a lagging node
+    // must catch up first.
+    context.request.services.checkAuthEnabled(expected: true) { isRequired in
+      guard isRequired else { return completion(.failure(.authNotEnabled)) }
+      context.request.logIn(request.name, password: request.password) { result in
+        completion(
           result.map { token in context.response { $0.write(2, token.text) } }
-            .mapError { $0.code == .unauthenticated ? .wrongPassword : Status($0) })
+            .mapError { $0.code == .unauthenticated ? .wrongPassword : GRPCStatus($0) })
       }
     }
   }
 
   static func status(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    context.readRights(answer) { view, writer throws(Status) in
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
       writer.write(2, view.isEnabled)
       writer.write(3, view.changes)
     }
   }
 
-  /// Done by changes that the request alone decides.
-  static func changing(
-    _ changes: @escaping @Sendable (AuthRequest) throws(Status) -> [RightsChange]
-  ) -> @Sendable (CallContext, Bytes, @escaping UnaryCall.Answer) throws(Status) -> Void {
-    { context, message, answer throws(Status) in
+  /// Returns a handler for a method whose changes depend only on the request.
+  static func handler(
+    _ changes: @escaping @Sendable (AuthRequest) throws(GRPCStatus) -> [AuthChange]
+  )
+    -> @Sendable (CallContext, Bytes, @escaping UnaryCall.ResponseHandler) throws(GRPCStatus) ->
+    Void
+  {
+    { context, message, completion throws(GRPCStatus) in
       let operation = Command.Operation.rights(try changes(try AuthRequest(message)))
-      context.request.write(operation, WriteOptions(), context.acknowledge(answer))
+      context.request.write(operation, WriteOptions(), context.acknowledge(completion))
     }
   }
 
   static func addUser(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try AuthRequest(message)
-    guard !request.first.isEmpty else { throw .noUserName }
+    guard !request.name.isEmpty else { throw .noUserName }
     context.request.addUser(
-      request.first, password: request.hasNoPassword ? nil : request.password, roles: [],
-      WriteOptions(), context.acknowledge(answer))
+      request.name, password: request.hasNoPassword ? nil : request.password, roles: [],
+      WriteOptions(), context.acknowledge(completion))
   }
 
   static func changePassword(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try AuthRequest(message)
     context.request.setPassword(
-      of: request.first, to: request.password, WriteOptions(), context.acknowledge(answer))
+      of: request.name, to: request.password, WriteOptions(), context.acknowledge(completion))
   }
 
   static func user(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    let name = try AuthRequest(message).first
-    context.readRights(answer) { view, writer throws(Status) in
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    let name = try AuthRequest(message).name
+    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
       guard let user = view.users.first(where: { $0.name == name }) else {
         throw view.isWhole ? .noSuchUser : context.deny("UserGet")
       }
@@ -70,18 +73,18 @@ enum AuthService {
   }
 
   static func users(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    context.readRights(answer) { view, writer throws(Status) in
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
       for user in view.users { writer.writeElement(2, Array(user.name.utf8)[...]) }
     }
   }
 
   static func role(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    let name = try AuthRequest(message).first
-    context.readRights(answer) { view, writer throws(Status) in
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    let name = try AuthRequest(message).name
+    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
       guard let role = view.roles.first(where: { $0.name == name }) else {
         throw view.isWhole ? .noSuchRole : context.deny("RoleGet")
       }
@@ -92,52 +95,55 @@ enum AuthService {
   }
 
   static func roles(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    context.readRights(answer) { view, writer throws(Status) in
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    context.readPermissions(completion) { view, writer throws(GRPCStatus) in
       for role in view.roles { writer.writeElement(2, Array(role.name.utf8)[...]) }
     }
   }
 }
 
 extension CallContext {
-  fileprivate func acknowledge(_ answer: @escaping UnaryCall.Answer) -> Completion<CommandResult> {
+  fileprivate func acknowledge(_ completion: @escaping UnaryCall.ResponseHandler) -> Completion<
+    CommandResult
+  > {
     { result in
       switch result {
-      case .success(let done): afterApplying { answer(.success(response(at: done.revision))) }
-      case .failure(let error): answer(.failure(Status(error)))
+      case .success(let written):
+        afterApplying { completion(.success(response(at: written.revision))) }
+      case .failure(let error): completion(.failure(GRPCStatus(error)))
       }
     }
   }
 
-  fileprivate func deny(_ method: String) -> Status {
+  fileprivate func deny(_ method: String) -> GRPCStatus {
     let error = ClientError(.forbidden(.everything))
     request.services.recordDenial(
       error, of: "/etcdserverpb.Auth/" + method, to: request.caller?.name)
-    return Status(error)
+    return GRPCStatus(error)
   }
 
-  fileprivate func readRights(
-    _ answer: @escaping UnaryCall.Answer,
-    _ write: @escaping (RightsView, inout FieldWriter) throws(Status) -> Void
+  fileprivate func readPermissions(
+    _ completion: @escaping UnaryCall.ResponseHandler,
+    _ write: @escaping (AuthView, inout ProtobufWriter) throws(GRPCStatus) -> Void
   ) {
     submit(.examine(.rights, .linearizable)) { reply in
       guard case .found(.rights(let view)) = reply.body else {
-        return answer(.failure(reply.body.status))
+        return completion(.failure(reply.body.status))
       }
-      var writer = FieldWriter()
+      var writer = ProtobufWriter()
       writer.write(header(of: reply))
-      do throws(Status) {
+      do throws(GRPCStatus) {
         try write(view, &writer)
-        answer(.success(writer.bytes))
+        completion(.success(writer.bytes))
       } catch {
-        answer(.failure(error))
+        completion(.failure(error))
       }
     }
   }
 }
 
-extension FieldWriter {
+extension ProtobufWriter {
   fileprivate mutating func write(_ permission: Permission) {
     switch permission.access {
     case .read: break

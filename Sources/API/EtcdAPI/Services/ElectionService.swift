@@ -3,21 +3,21 @@ internal import ClientProtocol
 internal import ClientServices
 internal import RaftTypes
 
-/// `v3lockpb.Lock` and `v3electionpb.Election`.
+/// Implements etcd's `v3lockpb.Lock` and `v3electionpb.Election` services.
 enum ElectionService {
   static func lock(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    acquire(try CampaignRequest(message), value: nil, context, answer) { grant, writer in
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    acquire(try CampaignRequest(message), value: nil, context, completion) { grant, writer in
       writer.write(2, grant.key)
     }
   }
 
   static func campaign(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try CampaignRequest(message)
-    acquire(request, value: request.value, context, answer) { grant, writer in
+    acquire(request, value: request.value, context, completion) { grant, writer in
       LeaderKey(
         name: grant.name, key: grant.key, revision: Int64(bitPattern: grant.token.number),
         lease: Int64(bitPattern: grant.lease.number)
@@ -27,8 +27,8 @@ enum ElectionService {
 
   private static func acquire(
     _ request: CampaignRequest, value: Bytes?, _ context: CallContext,
-    _ answer: @escaping UnaryCall.Answer,
-    render: @escaping (LockAcquisition.Grant, inout FieldWriter) -> Void
+    _ completion: @escaping UnaryCall.ResponseHandler,
+    render: @escaping (LockAcquisition.Grant, inout ProtobufWriter) -> Void
   ) {
     let lease: LockAcquisition.Lease =
       request.lease == 0
@@ -38,24 +38,24 @@ enum ElectionService {
       : .existing(LeaseID(UInt64(bitPattern: request.lease)))
     let acquisition = LockAcquisition(request.queue, value: value, lease: lease)
     LockWaiter.acquire(acquisition, LockWaiter.Options(), in: context.request) { result in
-      answer(
-        result.mapError(Status.init).map { grant in
-          context.response(at: context.request.stamp.revision) { render(grant, &$0) }
+      completion(
+        result.mapError(GRPCStatus.init).map { grant in
+          context.response(at: context.request.header.revision) { render(grant, &$0) }
         })
     }
   }
 
   static func observe(
     _ context: CallContext, _ message: Bytes, to output: any CallOutput
-  ) throws(Status) {
+  ) throws(GRPCStatus) {
     let observer = ElectionObserver(
       try CampaignRequest(message).queue, .init(waitsForLeader: true), in: context.request)
     func forward() {
       observer.next { event in
         switch event {
-        case .ended(let error): output.end(error.map(Status.init) ?? .stopped)
+        case .ended(let error): output.end(error.map(GRPCStatus.init) ?? .stopped)
         case .changes(let changes):
-          // etcd reports no vacancy.
+          // Like etcd, send nothing while the election has no leader.
           let responses = changes.compactMap { change in
             change.leader.map { leader in
               context.response(at: change.revision) { $0.write(2, leader) }
@@ -63,7 +63,7 @@ enum ElectionService {
           }
           guard let last = responses.last else { return forward() }
           for response in responses.dropLast() { output.send(response) }
-          output.send(last, taken: forward)
+          output.send(last, onSent: forward)
         }
       }
     }
@@ -71,42 +71,42 @@ enum ElectionService {
   }
 
   static func unlock(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let key = try CampaignRequest(message).name
     guard !key.isEmpty else { throw .noKey }
     context.write(.delete(Delete(range: .key(key)))) { result in
-      answer(result.map { _, header in alone(header) })
+      completion(result.map { _, header in headerOnlyResponse(header) })
     }
   }
 
   static func proclaim(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try LeaderRequest(message)
     guard let leader = request.leader else { throw noLeaderField }
     let lease = leader.lease == 0 ? nil : LeaseID(UInt64(bitPattern: leader.lease))
     let put = Put(key: leader.key, value: request.value, lease: lease)
     let transaction = Transaction(
       compare: [leader.isUnchanged], success: [.put(put)], failure: [])
-    change(transaction, context, answer)
+    change(transaction, context, completion)
   }
 
   static func resign(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     guard let leader = try LeaderRequest(message).leader else { throw noLeaderField }
     let delete = Delete(range: .key(leader.key))
     let transaction = Transaction(
       compare: [leader.isUnchanged], success: [.delete(delete)], failure: [])
     context.write(.transaction(transaction)) { result in
-      answer(result.map { _, header in alone(header) })
+      completion(result.map { _, header in headerOnlyResponse(header) })
     }
   }
 
   static func leader(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let queue = try CampaignRequest(message).queue
     context.submit(.read(queue.query, .linearizable)) { reply in
       let page: RangeResult
@@ -115,40 +115,43 @@ enum ElectionService {
         page = try reply.body.page()
         leader = try queue.load(page).entries.first
       } catch {
-        return answer(.failure(Status(error)))
+        return completion(.failure(GRPCStatus(error)))
       }
       guard let first = leader else {
-        return answer(.failure(Status(.unknown, "election: no leader")))
+        return completion(.failure(GRPCStatus(.unknown, "election: no leader")))
       }
-      var writer = FieldWriter()
+      var writer = ProtobufWriter()
       writer.write(context.header(of: reply, at: page.readRevision))
       writer.write(2, first)
-      answer(.success(writer.bytes))
+      completion(.success(writer.bytes))
     }
   }
 
   private static func change(
-    _ transaction: Transaction, _ context: CallContext, _ answer: @escaping UnaryCall.Answer
+    _ transaction: Transaction, _ context: CallContext,
+    _ completion: @escaping UnaryCall.ResponseHandler
   ) {
     context.write(.transaction(transaction)) { result in
       switch result {
-      case .failure(let status): answer(.failure(status))
+      case .failure(let status): completion(.failure(status))
       case .success((let result, let header)):
-        guard case .transaction(let done) = result.outcome, done.succeeded else {
-          return answer(.failure(Status(.unknown, "election: not leader")))
+        guard case .transaction(let transactionResult) = result.outcome, transactionResult.succeeded
+        else {
+          return completion(.failure(GRPCStatus(.unknown, "election: not leader")))
         }
-        answer(.success(alone(header)))
+        completion(.success(headerOnlyResponse(header)))
       }
     }
   }
 
-  private static func alone(_ header: Header) -> [UInt8] {
-    var writer = FieldWriter()
+  private static func headerOnlyResponse(_ header: EtcdResponseHeader) -> [UInt8] {
+    var writer = ProtobufWriter()
     writer.write(header)
     return writer.bytes
   }
 
-  private static let noLeaderField = Status(.invalidArgument, "\"leader\" field must be provided")
+  private static let noLeaderField = GRPCStatus(
+    .invalidArgument, "\"leader\" field must be provided")
 }
 
 extension CampaignRequest {

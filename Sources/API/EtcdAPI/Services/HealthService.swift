@@ -8,43 +8,43 @@ enum HealthService {
     case serving = 1, notServing, unknownService
 
     var message: [UInt8] {
-      var writer = FieldWriter()
+      var writer = ProtobufWriter()
       writer.write(1, rawValue)
       return writer.bytes
     }
   }
 
   private struct Request: RequestMessage {
-    /// Empty: the whole server.
+    /// The service to check, or empty for the whole server.
     var service = ""
 
-    mutating func take(_ field: FieldReader.Field) throws(Status) {
+    mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
       if field.number == 1 { service = try field.text() }
     }
 
     func state(_ context: CallContext) -> State {
       guard service.isEmpty || context.server.statistics.contains(where: { $0.service == service })
       else { return .unknownService }
-      return context.node.leader == nil || context.server.services.isRewound
+      return context.node.leader == nil || context.server.services.isReplayingLog
         ? .notServing : .serving
     }
   }
 
   static func check(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let state = try Request(message).state(context)
-    guard state != .unknownService else { throw Status(.notFound, "unknown service") }
-    answer(.success(state.message))
+    guard state != .unknownService else { throw GRPCStatus(.notFound, "unknown service") }
+    completion(.success(state.message))
   }
 
-  /// The state now, and then each change.
-  static func watch(_ context: CallContext, _ message: Bytes) throws(Status) {
+  /// Streams the current health state and each later change.
+  static func watch(_ context: CallContext, _ message: Bytes) throws(GRPCStatus) {
     let request = try Request(message)
     func report(after last: State?) {
       let state = request.state(context)
       let next = { context.request.schedule(after: Limits.healthInterval) { report(after: state) } }
-      if state == last { next() } else { context.output.send(state.message, taken: next) }
+      if state == last { next() } else { context.output.send(state.message, onSent: next) }
     }
     report(after: nil)
   }

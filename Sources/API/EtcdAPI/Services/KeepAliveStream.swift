@@ -1,7 +1,7 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// `LeaseKeepAlive`: a response for each message, in their order.
+/// Handles a `LeaseKeepAlive` stream, sending one response per request in order.
 final class KeepAliveStream: CallHandler {
   private let context: CallContext
   private let output: any CallOutput
@@ -15,7 +15,7 @@ final class KeepAliveStream: CallHandler {
   }
 
   func receive(_ message: Bytes) {
-    do throws(Status) {
+    do throws(GRPCStatus) {
       guard waiting.count < Limits.streams else { throw .tooManyRequests }
       waiting.append(try LeaseRequest(message).lease)
       renew()
@@ -29,7 +29,7 @@ final class KeepAliveStream: CallHandler {
     renew()
   }
 
-  /// One log entry renews all that arrived during the previous one.
+  /// Batches all requests that arrived during the previous renewal into one log entry.
   private func renew() {
     guard !isRenewing else { return }
     guard !waiting.isEmpty else { return hasInput ? () : output.end(.ok) }
@@ -40,14 +40,14 @@ final class KeepAliveStream: CallHandler {
       switch result {
       case .failure(let status): output.end(status)
       case .success((let result, let header)):
-        guard case .renewed(let times) = result.outcome else {
+        guard case .renewed(let ttls) = result.outcome else {
           return output.end(.unexpectedResponse)
         }
-        for (lease, time) in zip(leases, times) {
-          var writer = FieldWriter()
+        for (lease, ttl) in zip(leases, ttls) {
+          var writer = ProtobufWriter()
           writer.write(header)
           writer.write(2, lease.number)
-          writer.write(3, time / 1000)
+          writer.write(3, ttl / 1000)
           output.send(writer.bytes)
         }
         renew()

@@ -1,16 +1,16 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// `etcdserverpb.KV`.
+/// Implements etcd's `etcdserverpb.KV` service.
 enum KeyValueService {
   static func range(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     try context.read(try RangeRequest(message)) { result in
       switch result {
-      case .failure(let status): answer(.failure(status))
+      case .failure(let status): completion(.failure(status))
       case .success((let range, let header)):
-        var writer = FieldWriter()
+        var writer = ProtobufWriter()
         writer.write(header)
         writer.write(range)
         context.respond(writer)
@@ -18,14 +18,14 @@ enum KeyValueService {
     }
   }
 
-  /// The same in several messages, of which only the last has the header, `more` and `count`.
-  static func rangeStream(_ context: CallContext, _ message: Bytes) throws(Status) {
-    func send(_ range: KeySelection, from start: Int, _ header: Header) {
+  /// Streams a range in several messages. Only the last has the header, `more` and `count`.
+  static func rangeStream(_ context: CallContext, _ message: Bytes) throws(GRPCStatus) {
+    func send(_ range: KeySelection, from start: Int, _ header: EtcdResponseHeader) {
       var part = range.part(from: start, limit: Limits.rangeStreamBytes)
       let next = part.keys.endIndex
       let isLast = next == range.keys.endIndex
       if isLast { (part.more, part.count) = (range.more, range.count) }
-      var writer = FieldWriter()
+      var writer = ProtobufWriter()
       writer.write(1) {
         if isLast { $0.write(header) }
         $0.write(part)
@@ -42,32 +42,34 @@ enum KeyValueService {
   }
 
   static func put(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try PutRequest(message)
-    guard !request.keepsValue, !request.keepsLease else {
-      return try transaction(of: .put(request), context, answer).start()
+    guard !request.ignoreValue, !request.ignoreLease else {
+      return try transaction(of: .put(request), context, completion).start()
     }
     context.write(.put(try request.put())) { result in
-      answer(result.map { result, header in response(header, result.outcome) })
+      completion(result.map { result, header in response(header, result.outcome) })
     }
   }
 
   static func deleteRange(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try DeleteRangeRequest(message)
     context.write(.delete(try request.delete())) { result in
       if case .failure(.previousTooLarge) = result {
-        return transaction(of: .delete(request), context, answer).startWithoutPrevious()
+        return transaction(of: .delete(request), context, completion).startWithoutPrevious()
       }
-      answer(result.map { result, header in response(header, result.outcome) })
+      completion(result.map { result, header in response(header, result.outcome) })
     }
   }
 
-  /// A `PutResponse` or a `DeleteRangeResponse`.
-  private static func response(_ header: Header, _ outcome: CommandResult.Outcome) -> [UInt8] {
-    var writer = FieldWriter()
+  /// Encodes a `PutResponse` or a `DeleteRangeResponse`.
+  private static func response(_ header: EtcdResponseHeader, _ outcome: CommandResult.Outcome)
+    -> [UInt8]
+  {
+    var writer = ProtobufWriter()
     writer.write(header)
     if case .put(let previous?) = outcome { writer.write(2, previous) }
     if case .deleted(let count, let previous) = outcome {
@@ -79,74 +81,75 @@ enum KeyValueService {
 
   /// Runs a put or a delete that needs more than one request to the store.
   private static func transaction(
-    of step: TxnRequest.Step, _ context: CallContext, _ answer: @escaping UnaryCall.Answer
+    of step: TxnRequest.Step, _ context: CallContext,
+    _ completion: @escaping UnaryCall.ResponseHandler
   ) -> TransactionCall {
     TransactionCall(TxnRequest(step), context) { result in
-      guard case .success(let done) = result else { return answer(result.map { _ in [] }) }
-      switch done.result.steps.first {
-      case .put(let previous)?: context.respond(response(done, .put(previous: previous)))
+      guard case .success(let txn) = result else { return completion(result.map { _ in [] }) }
+      switch txn.result.steps.first {
+      case .put(let previous)?: context.respond(response(txn, .put(previous: previous)))
       case .deleted(let count, let previous)?:
-        context.respond(response(done, .deleted(count: count, previous: previous)))
-      case .range?, .transaction?, nil: answer(.failure(.unexpectedResponse))
+        context.respond(response(txn, .deleted(count: count, previous: previous)))
+      case .range?, .transaction?, nil: completion(.failure(.unexpectedResponse))
       }
     }
   }
 
   private static func response(
-    _ done: TransactionResponse, _ outcome: CommandResult.Outcome
-  ) -> FieldWriter {
-    var writer = FieldWriter(encoded: response(done.header, outcome))
-    guard let previous = done.selections[0] else { return writer }
+    _ txn: TxnResponse, _ outcome: CommandResult.Outcome
+  ) -> ProtobufWriter {
+    var writer = ProtobufWriter(encoded: response(txn.header, outcome))
+    guard let previous = txn.selections[0] else { return writer }
     if case .put = outcome { writer.splice(2, previous) } else { writer.splice(3, previous) }
     return writer
   }
 
   static func transaction(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     try TransactionCall(try TxnRequest(message), context) { result in
       switch result {
-      case .failure(let status): answer(.failure(status))
+      case .failure(let status): completion(.failure(status))
       case .success(let response): context.respond(response.message)
       }
     }.start()
   }
 
   static func compact(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try CompactionRequest(message)
-    let done = { (header: Header) in
-      var writer = FieldWriter()
+    let respond = { (header: EtcdResponseHeader) in
+      var writer = ProtobufWriter()
       writer.write(header)
-      answer(.success(writer.bytes))
+      completion(.success(writer.bytes))
     }
     guard request.revision > 0 else {
-      // Once, on a store that was never compacted.
+      // Compacting at revision 0 succeeds only on a store that was never compacted.
       guard request.revision == 0, context.node.oldestRevision <= Revision(1) else {
         throw .compacted
       }
-      return done(context.header)
+      return respond(context.header)
     }
     context.write(.compact(Revision(UInt64(request.revision)))) { result in
       switch result {
-      case .success((_, let header)): done(header)
-      case .failure(let status): answer(.failure(status))
+      case .success((_, let header)): respond(header)
+      case .failure(let status): completion(.failure(status))
       }
     }
   }
 }
 
 extension PutRequest {
-  func check() throws(Status) {
+  func validate() throws(GRPCStatus) {
     guard !key.isEmpty else { throw .noKey }
     guard key.count <= SizeLimits.keyBytes else { throw .tooLarge }
-    guard !keepsValue || value.isEmpty else { throw .valueGiven }
-    guard !keepsLease || lease == 0 else { throw .leaseGiven }
+    guard !ignoreValue || value.isEmpty else { throw .valueProvided }
+    guard !ignoreLease || lease == 0 else { throw .leaseProvided }
   }
 
-  func put() throws(Status) -> Put {
-    try check()
+  func put() throws(GRPCStatus) -> Put {
+    try validate()
     return Put(
       key: key, value: value, lease: lease == 0 ? nil : LeaseID(UInt64(bitPattern: lease)),
       wantsPrevious: wantsPrevious)
@@ -154,7 +157,7 @@ extension PutRequest {
 }
 
 extension DeleteRangeRequest {
-  func delete() throws(Status) -> Delete {
+  func delete() throws(GRPCStatus) -> Delete {
     Delete(range: try span.range(), wantsPrevious: wantsPrevious)
   }
 }

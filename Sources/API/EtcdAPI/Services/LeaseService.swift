@@ -3,25 +3,25 @@ internal import ClientProtocol
 internal import ClientServices
 internal import KeyValueStore
 
-/// `etcdserverpb.Lease`.
+/// Implements etcd's `etcdserverpb.Lease` service.
 enum LeaseService {
   static func grant(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try LeaseRequest(message)
-    // In a grant the time stands first.
-    let (seconds, id) = (request.first, request.second)
-    guard seconds <= Limits.leaseSeconds else { throw .longLease }
+    // In `LeaseGrantRequest`, the TTL is field 1 and the ID is field 2.
+    let (seconds, id) = (request.field1, request.field2)
+    guard seconds <= Limits.leaseSeconds else { throw .leaseTTLTooLarge }
     let grant = LeaseOperation.grant(
       id: id == 0 ? nil : LeaseID(UInt64(bitPattern: id)),
       timeToLive: UInt64(max(1, seconds)) * 1000)
     context.write(.lease(grant)) { result in
-      answer(
+      completion(
         result.flatMap { result, header in
           guard case .lease(let lease) = result.outcome else {
             return .failure(.unexpectedResponse)
           }
-          var writer = FieldWriter()
+          var writer = ProtobufWriter()
           writer.write(header)
           writer.write(2, lease.id.number)
           writer.write(3, lease.timeToLive / 1000)
@@ -31,13 +31,13 @@ enum LeaseService {
   }
 
   static func revoke(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let lease = try LeaseRequest(message).lease
     context.write(.lease(.revoke(lease))) { result in
-      answer(
+      completion(
         result.map { _, header in
-          var writer = FieldWriter()
+          var writer = ProtobufWriter()
           writer.write(header)
           return writer.bytes
         })
@@ -45,25 +45,25 @@ enum LeaseService {
   }
 
   static func timeToLive(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try LeaseRequest(message)
     var pages: [[UInt8]] = []
     func respond(_ result: Result<LeaseView, ClientError>) {
       if case .failure(let error) = result, error.code != .leaseNotFound {
-        return answer(.failure(Status(error)))
+        return completion(.failure(GRPCStatus(error)))
       }
       guard case .success(let lease) = result else {
-        return answer(
+        return completion(
           .success(
             context.response {
-              $0.write(2, request.first)
+              $0.write(2, request.field1)
               $0.write(3, Int64(-1))
             }))
       }
-      var writer = FieldWriter()
+      var writer = ProtobufWriter()
       writer.write(context.header)
-      writer.write(2, request.first)
+      writer.write(2, request.field1)
       // Some time has passed since the last renewal, and etcd rounds down.
       writer.write(3, min(lease.left, lease.timeToLive - 1) / 1000)
       writer.write(4, lease.timeToLive / 1000)
@@ -75,7 +75,7 @@ enum LeaseService {
         guard case .found(.lease(let lease, let more)) = reply.body else {
           return respond(.failure(reply.body.failure))
         }
-        var page = FieldWriter()
+        var page = ProtobufWriter()
         for key in lease.keys { page.writeElement(5, key) }
         pages.append(page.bytes)
         if more, let last = lease.keys.last {
@@ -85,22 +85,22 @@ enum LeaseService {
         }
       }
     }
-    guard request.second == 0 else { return readKeys(after: []) }
+    guard request.field2 == 0 else { return readKeys(after: []) }
     context.request.readTimeToLive(of: request.lease, .linearizable, respond)
   }
 
-  /// As in etcd, the lease that expires first comes first.
+  /// Lists all leases in order of expiry, as etcd does.
   static func leases(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    // An empty page, for the permission and the consistency.
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    // Read an empty page, to check the permission and make the view linearizable.
     context.submit(.examine(.leases(after: LeaseID(.max)), .linearizable)) { reply in
-      guard case .found = reply.body else { return answer(.failure(reply.body.status)) }
+      guard case .found = reply.body else { return completion(.failure(reply.body.status)) }
       context.reserve(0, toRead: .ranges([.all])) { opened in
-        guard case .success(let view) = opened else { return answer(opened.map { _ in [] }) }
+        guard case .success(let view) = opened else { return completion(opened.map { _ in [] }) }
         let header = context.header
         context.offload {
-          var writer = FieldWriter()
+          var writer = ProtobufWriter()
           writer.write(header)
           for lease in view.leasesByExpiry { writer.write(2) { $0.write(1, lease.number) } }
           return writer
@@ -112,17 +112,17 @@ enum LeaseService {
   }
 }
 
-/// The requests about leases: two numbers at most.
+/// Decodes a request that has at most two integer fields, as all lease requests do.
 struct LeaseRequest: RequestMessage {
-  var first: Int64 = 0
-  var second: Int64 = 0
+  var field1: Int64 = 0
+  var field2: Int64 = 0
 
-  var lease: LeaseID { LeaseID(UInt64(bitPattern: first)) }
+  var lease: LeaseID { LeaseID(UInt64(bitPattern: field1)) }
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
-    case 1: first = try field.int64()
-    case 2: second = try field.int64()
+    case 1: field1 = try field.int64()
+    case 2: field2 = try field.int64()
     case _: break
     }
   }

@@ -3,18 +3,18 @@ internal import ClientProtocol
 internal import KeyValueStore
 internal import RaftTypes
 
-/// `etcdserverpb.Maintenance`.
+/// Implements etcd's `etcdserverpb.Maintenance` service.
 enum MaintenanceService {
-  /// Of the very node that was asked, with or without a leader.
+  /// Reports this node's own status. Works without a leader.
   static func status(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let status = context.node.ownStatus
-    // Memory is what runs out, so it is the size that clients compare with the quota. Some divide
-    // by the size.
+    // Report memory use as the database size, because memory is the resource with a quota. It must
+    // be nonzero, because some clients divide by it.
     let memory = context.node.memory
     let bytes = max(1, memory.used)
-    var writer = FieldWriter(capacity: 128)
+    var writer = ProtobufWriter(capacity: 128)
     writer.write(context.header)
     writer.write(2, Limits.version)
     writer.write(3, bytes)
@@ -29,27 +29,27 @@ enum MaintenanceService {
     writer.write(12, memory.limit)
     // No downgrade is ever in progress.
     writer.write(13) { _ in }
-    answer(.success(writer.bytes))
+    completion(.success(writer.bytes))
   }
 
   private static func errors(of status: NodeStatus, leader: NodeID?) -> [String] {
-    var errors = leader == nil ? [Status.noLeader.message] : []
+    var errors = leader == nil ? [GRPCStatus.noLeader.message] : []
     if status.isOutOfSpace, status.role == .leader {
       errors.append("memberID:\(status.id.number) alarm:NOSPACE ")
     }
-    let diskRemarks = [NodeStatus.diskFullRemark, NodeStatus.diskHungRemark]
-    errors += status.remarks.filter(diskRemarks.contains).map { "this node \($0)" }
+    let diskWarnings = [NodeStatus.diskFullWarning, NodeStatus.diskHungWarning]
+    errors += status.remarks.filter(diskWarnings.contains).map { "this node \($0)" }
     if status.standing == .stranger { errors.append("this node is not a member of the cluster") }
     return errors
   }
 
   /// NOSPACE is listed while the leader rejects writes, and clears itself.
   static func alarm(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
     let request = try AlarmRequest(message)
     guard request.action != AlarmRequest.activate else {
-      throw Status(
+      throw GRPCStatus(
         .unimplemented,
         """
         alarms cannot be set: a node that is out of space rejects writes automatically, and \
@@ -58,7 +58,7 @@ enum MaintenanceService {
       )
     }
     guard request.action == AlarmRequest.list, request.alarm <= AlarmRequest.noSpace else {
-      return answer(.success(context.response()))
+      return completion(.success(context.response()))
     }
     func respond(_ leader: NodeStatus?) {
       let response = context.response { writer in
@@ -68,45 +68,46 @@ enum MaintenanceService {
           $0.write(2, Int64(AlarmRequest.noSpace))
         }
       }
-      answer(.success(response))
+      completion(.success(response))
     }
-    guard let leader = context.node.leader, leader != context.node.stamp.node else {
+    guard let leader = context.node.leader, leader != context.node.header.node else {
       return respond(context.node.ownStatus)
     }
     context.submit(.clusterStatus) { reply in
       guard case .status(let cluster) = reply.body else {
-        return answer(.failure(reply.body.status))
+        return completion(.failure(reply.body.status))
       }
       respond(cluster.nodes.first { $0.id == leader })
     }
   }
 
-  /// Old versions are dropped as it goes; nothing is left to do.
+  /// A no-op: old versions are freed continuously, so there is nothing to defragment.
   static func defragment(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    answer(.success([]))
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    completion(.success([]))
   }
 
   static func hash(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    var writer = FieldWriter()
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    var writer = ProtobufWriter()
     writer.write(context.header)
     writer.write(2, UInt64(truncatingIfNeeded: context.node.ownStatus.stateHash & 0xffff_ffff))
-    answer(.success(writer.bytes))
+    completion(.success(writer.bytes))
   }
 
-  /// Equal on all nodes for the same revision and the same compacted revision.
+  /// Hashes the key history. The result is equal on all nodes for the same revision and compacted
+  /// revision.
   static func hashKV(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    let wanted = try LeaseRequest(message).first
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    let wanted = try LeaseRequest(message).field1
     context.reserve(0, toRead: .everything) { opened in
-      guard case .success(let view) = opened else { return answer(opened.map { _ in [] }) }
+      guard case .success(let view) = opened else { return completion(opened.map { _ in [] }) }
       let revision = wanted > 0 ? Revision(UInt64(wanted)) : view.revision
-      do throws(StoreRefusal) { try view.checkRevision(revision) } catch {
-        return answer(.failure(Status(error)))
+      do throws(StoreRejection) { try view.checkRevision(revision) } catch {
+        return completion(.failure(GRPCStatus(error)))
       }
       let (newest, compacted) = (view.revision, view.compacted.number)
       context.offload {
@@ -117,29 +118,29 @@ enum MaintenanceService {
           writer.write(3, compacted > 0 ? Int64(clamping: compacted) : -1)
           writer.write(4, revision.number)
         }
-        answer(.success(response))
+        completion(.success(response))
       }
     }
   }
 
   static func moveLeader(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    let target = NodeID(UInt64(bitPattern: try LeaseRequest(message).first))
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    let target = NodeID(UInt64(bitPattern: try LeaseRequest(message).field1))
     context.submit(.transferLeadership(to: target)) { reply in
       switch reply.body {
-      case .transferred: answer(.success([]))
+      case .transferred: completion(.success([]))
       case let body where [.notFound, .invalidArgument].contains(body.status.code):
-        answer(.failure(.etcd(.failedPrecondition, "bad leader transferee")))
-      case let body: answer(.failure(body.status))
+        completion(.failure(.etcd(.failedPrecondition, "bad leader transferee")))
+      case let body: completion(.failure(body.status))
       }
     }
   }
 
   static func downgrade(
-    _ context: CallContext, _ message: Bytes, _ answer: @escaping UnaryCall.Answer
-  ) throws(Status) {
-    throw Status(.unimplemented, "to downgrade this cluster, see docs/guides/UPGRADING.md")
+    _ context: CallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
+  ) throws(GRPCStatus) {
+    throw GRPCStatus(.unimplemented, "to downgrade this cluster, see docs/guides/UPGRADING.md")
   }
 }
 
@@ -148,13 +149,13 @@ private struct AlarmRequest: RequestMessage {
   static let noSpace = 1
 
   var action = 0
-  /// 0: every kind.
+  /// The alarm type, or 0 for all types.
   var alarm = 0
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
-    case 1: action = try field.choice()
-    case 3: alarm = try field.choice()
+    case 1: action = try field.enumValue()
+    case 3: alarm = try field.enumValue()
     case _: break
     }
   }

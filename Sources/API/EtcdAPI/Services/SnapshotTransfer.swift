@@ -4,10 +4,11 @@ internal import ClientServices
 internal import Crypto
 internal import KeyValueStore
 
-/// `Maintenance/Snapshot`: a Quoin snapshot file of this node's state, padded and followed by its
-/// SHA-256 as etcd's clients expect. It is made as the client takes it, and is not written to disk.
+/// `Maintenance/Snapshot`: streams a Quoin snapshot file of this node's state, padded and followed
+/// by its SHA-256 as etcd clients expect. The file is generated as the client reads it and is not
+/// written to disk.
 ///
-/// Unchecked: one thread at a time runs `nextMessage`.
+/// `@unchecked Sendable` is safe because only one thread at a time runs `nextMessage`.
 final class SnapshotTransfer: @unchecked Sendable {
   private var content: any SnapshotContent
   private var digest = SHA256()
@@ -16,15 +17,15 @@ final class SnapshotTransfer: @unchecked Sendable {
 
   private init(_ content: any SnapshotContent) { self.content = content }
 
-  static func begin(_ context: CallContext, _ message: Bytes) throws(Status) {
+  static func begin(_ context: CallContext, _ message: Bytes) throws(GRPCStatus) {
     func start() {
       let view: StoreView
-      do throws(Status) { view = try context.view(reading: .everything) } catch {
+      do throws(GRPCStatus) { view = try context.view(reading: .everything) } catch {
         return context.output.end(error)
       }
       guard let content = context.node.snapshot(of: view) else {
         return context.output.end(
-          Status(.unavailable, "this node has no verified state to snapshot; use another node"))
+          GRPCStatus(.unavailable, "this node has no verified state to snapshot; use another node"))
       }
       context.request.services.audit?.record(
         AuditEvent(
@@ -42,8 +43,9 @@ final class SnapshotTransfer: @unchecked Sendable {
     context.offload {
       self.nextMessage()
     } completion: { message, isLast in
-      // As a splice it goes through the stream's queue, which notices a client that has stalled.
-      var writer = FieldWriter()
+      // Send the message as a splice, so that it passes through the stream's queue, which detects
+      // stalled clients.
+      var writer = ProtobufWriter()
       writer.splice(message)
       context.output.send(writer) {
         guard isLast else { return self.send(context) }
@@ -54,7 +56,7 @@ final class SnapshotTransfer: @unchecked Sendable {
   }
 
   private func nextMessage() -> (message: [UInt8], isLast: Bool) {
-    var writer = FieldWriter()
+    var writer = ProtobufWriter()
     guard !isPadded else {
       writer.write(3, Array(digest.finalize())[...])
       return (writer.bytes, true)

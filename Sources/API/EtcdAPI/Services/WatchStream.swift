@@ -3,52 +3,53 @@ internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
 
-/// `etcdserverpb.Watch`: one stream, any number of watches. An error of one cancels only that one.
+/// `etcdserverpb.Watch`: multiplexes any number of watches on one stream. An error in one watch
+/// cancels only that watch.
 final class WatchStream: CallHandler {
   let context: CallContext
   let output: any CallOutput
-  let window: EventWindow
+  let budget: WatchEventBudget
   private var watchers: [Int64: Watcher] = [:]
   private var nextID: Int64 = 0
   /// Clients match responses to create requests by their order, so one is served at a time.
   private var queued = CircularBuffer<WatchCreateRequest>()
   private var creating: Int64?
   private var isDraining = false
-  /// Watches that have not reported their progress since the client asked.
-  private var owing: Set<Int64> = []
+  /// The watches that have not yet reported for the pending progress request.
+  private var awaitingProgress: Set<Int64> = []
   private var progress: Revision?
-  private var isAskedAgain = false
+  private var isProgressRequestQueued = false
 
   init(_ context: CallContext, _ output: any CallOutput) {
     self.context = context
     self.output = output
-    window = EventWindow(context, output)
+    budget = WatchEventBudget(context, output)
   }
 
   func receive(_ message: Bytes) {
-    do throws(Status) {
-      switch try WatchRequest(message).wish {
+    do throws(GRPCStatus) {
+      switch try WatchRequest(message).action {
       case .none: break
       case .create(let request):
         guard queued.count < Limits.queuedWatches else { throw .tooManyRequests }
         queued.append(request)
         createQueued()
       case .cancel(let id): cancel(id)
-      case .progress: askProgress()
+      case .progress: requestProgress()
       }
     } catch {
       output.end(error)
     }
   }
 
-  /// The client goes on listening.
+  /// Watches continue after the client half-closes the stream.
   func inputEnded() {}
 
-  func send(_ response: WatchResponse, taken: (() -> Void)? = nil) {
-    output.send(response.message, taken: taken)
+  func send(_ response: WatchResponse, onSent: (() -> Void)? = nil) {
+    output.send(response.message, onSent: onSent)
   }
 
-  /// The create request of this watch has its response.
+  /// Called once a watch's create request has its response, to start the next queued one.
   func didCreate(_ id: Int64) {
     guard creating == id else { return }
     creating = nil
@@ -62,11 +63,10 @@ final class WatchStream: CallHandler {
         header: context.header, id: -1, isCreated: true, isCancelled: true, reason: reason))
   }
 
-  /// A watch is over.
-  func forget(_ id: Int64) {
+  func removeWatcher(_ id: Int64) {
     watchers[id] = nil
     didCreate(id)
-    if owing.remove(id) != nil { tellProgress() }
+    if awaitingProgress.remove(id) != nil { sendProgressIfReady() }
   }
 
   private func createQueued() {
@@ -80,11 +80,11 @@ final class WatchStream: CallHandler {
 
   private func create(_ request: WatchCreateRequest) {
     let query: WatchQuery
-    do throws(Status) {
+    do throws(GRPCStatus) {
       query = try request.query(progress: context.server.settings.progress)
     } catch { return reject(error.cancelReason) }
     if request.span.isEmpty { return reject("mvcc: watcher range is empty") }
-    if request.start < 0 { return reject(Status.compacted.message) }
+    if request.start < 0 { return reject(GRPCStatus.compacted.message) }
     guard request.id == 0 || watchers[request.id] == nil else {
       return reject("mvcc: duplicate watch ID provided on the WatchStream")
     }
@@ -97,8 +97,8 @@ final class WatchStream: CallHandler {
     let watcher = Watcher(id, request, query, on: self)
     (watchers[id], creating) = (watcher, id)
     // The client will apply the pending progress response to this watch too.
-    if !owing.isEmpty {
-      owing.insert(id)
+    if !awaitingProgress.isEmpty {
+      awaitingProgress.insert(id)
       watcher.requestProgress()
     }
     if request.isCancelled { watcher.cancel() } else { watcher.pull() }
@@ -117,38 +117,39 @@ final class WatchStream: CallHandler {
 
   // MARK: Progress
 
-  /// The client wants to know a revision up to which everything was sent, of all watches together.
-  private func askProgress() {
-    guard owing.isEmpty else {
-      isAskedAgain = true
+  /// Handles a progress request. The response is a revision up to which every watch on the stream
+  /// has sent all events.
+  private func requestProgress() {
+    guard awaitingProgress.isEmpty else {
+      isProgressRequestQueued = true
       return
     }
     guard !watchers.isEmpty else { return }
     progress = nil
-    owing = Set(watchers.keys)
+    awaitingProgress = Set(watchers.keys)
     for watcher in Array(watchers.values) { watcher.requestProgress() }
   }
 
-  func isOwingProgress(_ id: Int64) -> Bool { owing.contains(id) }
+  func isAwaitingProgress(_ id: Int64) -> Bool { awaitingProgress.contains(id) }
 
-  /// A watch has sent everything up to there.
-  /// - Returns: whether the client had asked.
-  func told(_ id: Int64, upTo revision: Revision) -> Bool {
-    guard owing.remove(id) != nil else { return false }
+  /// Records that a watch has sent all events up to `revision`.
+  /// - Returns: Whether a progress request was waiting for this watch.
+  func recordProgress(_ id: Int64, upTo revision: Revision) -> Bool {
+    guard awaitingProgress.remove(id) != nil else { return false }
     progress = min(progress ?? revision, revision)
-    tellProgress()
+    sendProgressIfReady()
     return true
   }
 
-  private func tellProgress() {
-    guard owing.isEmpty, let progress else { return }
+  private func sendProgressIfReady() {
+    guard awaitingProgress.isEmpty, let progress else { return }
     self.progress = nil
     var header = context.header
     header.revision = progress
     send(WatchResponse(header: header, id: -1))
-    if isAskedAgain {
-      isAskedAgain = false
-      askProgress()
+    if isProgressRequestQueued {
+      isProgressRequestQueued = false
+      requestProgress()
     }
   }
 }

@@ -1,19 +1,19 @@
 internal import ClientProtocol
 internal import ClientServices
 
-/// One watch of a stream. It asks the node for more when the client has taken what there was; what
-/// it misses meanwhile is read from history.
+/// One watch on a stream. Pulls more events from the node only after the client has received the
+/// previous ones; events missed in the meantime are read from history.
 final class Watcher {
   private let id: Int64
   private let request: WatchCreateRequest
   private weak var stream: WatchStream?
   private var query: WatchQuery
   private var subscription: WatchSubscription
-  /// Room for the events that it is about to send.
-  private var share: EventWindow.Share?
+  /// The memory reserved for the events about to be sent.
+  private var reservation: WatchEventBudget.Reservation?
   private var isCreated = false
-  /// Encoded events of a revision whose others are still to come.
-  private var begun: [[UInt8]] = []
+  /// The encoded events of a revision that has not been received in full.
+  private var partialRevision: [[UInt8]] = []
 
   init(_ id: Int64, _ request: WatchCreateRequest, _ query: WatchQuery, on stream: WatchStream) {
     self.id = id
@@ -24,7 +24,8 @@ final class Watcher {
   }
 
   private static func subscribe(_ query: WatchQuery, on stream: WatchStream) -> WatchSubscription {
-    // A client that wants to be sent elsewhere says `hasleader`, which its connection enforces.
+    // Stay open without a leader. Clients that prefer to fail over set `hasleader`, which the
+    // connection enforces.
     WatchSubscription(.watch(query), .init(waitsForLeader: true), in: stream.context.request)
   }
 
@@ -38,10 +39,10 @@ final class Watcher {
     close(WatchResponse(header: stream.context.header, id: id), on: stream)
   }
 
-  private func receive(_ news: News) {
+  private func receive(_ update: WatchUpdate) {
     guard let stream else { return }
-    guard case .reply(let reply) = news else {
-      if case .end(let error) = news { end(error, on: stream) }
+    guard case .reply(let reply) = update else {
+      if case .end(let error) = update { end(error, on: stream) }
       return
     }
     var response = WatchResponse(header: stream.context.header(of: reply), id: id)
@@ -53,11 +54,11 @@ final class Watcher {
       send(response, on: stream)
       stream.didCreate(id)
     case .changes(let revisions):
-      if hasRoom(for: revisions, on: stream) { tell(revisions, response, on: stream) }
+      if reserveMemory(for: revisions, on: stream) { sendEvents(revisions, response, on: stream) }
     case .progress(let revision):
       response.header.revision = revision
-      let isAnswer = stream.told(id, upTo: revision)
-      guard !isAnswer, request.wantsProgress, Int64(clamping: revision.number) >= request.start
+      let isResponse = stream.recordProgress(id, upTo: revision)
+      guard !isResponse, request.wantsProgress, Int64(clamping: revision.number) >= request.start
       else { return pull() }
       send(response, on: stream)
     case let body:
@@ -71,9 +72,10 @@ final class Watcher {
   }
 
   private func end(_ error: ClientError?, on stream: WatchStream) {
-    // These concern every watch of the stream, and the client recovers by opening another.
+    // These errors affect every watch on the stream, and the client recovers by opening a new
+    // stream.
     guard let error, ![.stopping, .starting, .timeout, .unauthenticated].contains(error.code) else {
-      return stream.output.end(error.map(Status.init) ?? .stopped)
+      return stream.output.end(error.map(GRPCStatus.init) ?? .stopped)
     }
     var response = WatchResponse(header: stream.context.header, id: id)
     if error.code == .compacted {
@@ -81,10 +83,10 @@ final class Watcher {
       response.compacted = max(stream.context.node.oldestRevision, next)
       response.header.revision = nil
     } else {
-      response.reason = Status(error).cancelReason
+      response.reason = GRPCStatus(error).cancelReason
       guard isCreated else {
         stream.reject(response.reason)
-        return stream.forget(id)
+        return stream.removeWatcher(id)
       }
     }
     close(response, on: stream)
@@ -94,86 +96,87 @@ final class Watcher {
     if !isCreated {
       stream.send(WatchResponse(header: stream.context.header, id: id, isCreated: true))
     }
-    if let share = share.take() { stream.window.release(share) }
+    if let reservation = reservation.take() { stream.budget.release(reservation) }
     var response = cancellation
     response.isCancelled = true
     stream.send(response)
-    stream.forget(id)
+    stream.removeWatcher(id)
   }
 
   // MARK: Events
 
-  /// Without room the events are dropped, and read again when there is.
-  private func hasRoom(for revisions: [RevisionEvents], on stream: WatchStream) -> Bool {
-    guard share == nil, let first = revisions.first else { return true }
+  /// Reserves memory for the events. If none is available, returns false; the events are dropped
+  /// and reread once there is.
+  private func reserveMemory(for revisions: [RevisionEvents], on stream: WatchStream) -> Bool {
+    guard reservation == nil, let first = revisions.first else { return true }
     let bytes = revisions.reduce(0) { $0 + $1.size }
     guard bytes > Limits.smallEventBytes || revisions.last?.isPart == true else { return true }
-    share = stream.window.take(bytes)
-    guard share == nil else { return true }
+    reservation = stream.budget.tryReserve(bytes)
+    guard reservation == nil else { return true }
     subscription.cancel()
     query.from = first.revision
-    let next = EventWindow.Share(bytes: max(bytes, Limits.eventPageBytes))
-    share = next
-    stream.window.wait(for: next) { [weak self] in self?.resume() }
+    let next = WatchEventBudget.Reservation(bytes: max(bytes, Limits.eventPageBytes))
+    reservation = next
+    stream.budget.wait(for: next) { [weak self] in self?.resume() }
     return false
   }
 
   private func resume() {
     guard let stream else { return }
     subscription = Self.subscribe(query, on: stream)
-    if stream.isOwingProgress(id) { requestProgress() }
+    if stream.isAwaitingProgress(id) { requestProgress() }
     pull()
   }
 
-  /// A revision is told whole, or in parts that say so to who takes them.
-  private func tell(
-    _ revisions: [RevisionEvents], _ empty: WatchResponse, on stream: WatchStream
+  /// Sends each revision in a single response, or in fragments if the client allows them.
+  private func sendEvents(
+    _ revisions: [RevisionEvents], _ template: WatchResponse, on stream: WatchStream
   ) {
     var events: [(revision: Revision, event: KeyEvent)] = []
     for revision in revisions {
       events += revision.events.map { (revision.revision, $0) }
     }
     let isPart = revisions.last?.isPart == true
-    if isPart, !request.takesParts {
-      begun.append(WatchResponse.encoded(events))
+    if isPart, !request.allowsFragments {
+      partialRevision.append(WatchResponse.encoded(events))
       return pull()
     }
-    var response = empty
-    swap(&response.earlier, &begun)
+    var response = template
+    swap(&response.encodedEvents, &partialRevision)
     response.header.revision = revisions.last?.revision
-    if request.takesParts {
-      for part in parts(of: &events) {
+    if request.allowsFragments {
+      for part in splitFragments(of: &events) {
         response.events = part
-        response.isPart = true
+        response.isFragment = true
         stream.send(response)
       }
     }
-    response.isPart = isPart
+    response.isFragment = isPart
     response.events = events
-    // Events can be dropped only between revisions, so the rest of one keeps the share.
-    share?.isSent = true
-    let finished = isPart ? nil : share.take()
-    stream.send(response) { [weak self, window = stream.window] in
+    // Events can be dropped only between revisions, so a partial revision keeps its reservation.
+    reservation?.isSent = true
+    let finished = isPart ? nil : reservation.take()
+    stream.send(response) { [weak self, window = stream.budget] in
       if let finished { window.release(finished) }
       self?.pull()
     }
   }
 
-  /// Takes off what is too long for one answer; the rest stays.
-  private func parts(
+  /// Removes and returns the full-sized fragments of `events`, leaving the final one.
+  private func splitFragments(
     of events: inout [(revision: Revision, event: KeyEvent)]
   ) -> [[(revision: Revision, event: KeyEvent)]] {
-    var parts: [[(revision: Revision, event: KeyEvent)]] = []
+    var fragments: [[(revision: Revision, event: KeyEvent)]] = []
     var (start, bytes) = (0, 0)
-    for place in events.indices {
-      let size = events[place].event.size
+    for index in events.indices {
+      let size = events[index].event.size
       if bytes > 0, bytes + size > Limits.fragmentBytes {
-        parts.append(Array(events[start..<place]))
-        (start, bytes) = (place, 0)
+        fragments.append(Array(events[start..<index]))
+        (start, bytes) = (index, 0)
       }
       bytes += size
     }
     events.removeSubrange(..<start)
-    return parts
+    return fragments
   }
 }

@@ -4,16 +4,16 @@ internal import ClientProtocol
 extension CompareRequest {
   private static let relations: [Comparison.Relation] = [.equal, .greater, .less, .notEqual]
 
-  /// Appends comparisons of the store that all hold exactly when this one does.
-  /// - Returns: false if there are none such; use `holds(forLease:)` on the keys instead.
-  func append(to comparisons: inout [Comparison]) throws(Status) -> Bool {
+  /// Appends store comparisons whose conjunction is equivalent to this comparison.
+  /// - Returns: False if there is no equivalent; use `holds(forLease:)` on the keys instead.
+  func append(to comparisons: inout [Comparison]) throws(GRPCStatus) -> Bool {
     guard 0...4 ~= target else {
-      throw Status(
+      throw GRPCStatus(
         .invalidArgument, "unknown target of a comparison; use VERSION, CREATE, MOD, VALUE or LEASE"
       )
     }
     guard Self.relations.indices.contains(relation) else {
-      throw Status(
+      throw GRPCStatus(
         .invalidArgument, "unknown result of a comparison; use EQUAL, GREATER, LESS or NOT_EQUAL")
     }
     let (range, relation) = (try span.range(), Self.relations[relation])
@@ -51,12 +51,13 @@ extension CompareRequest {
     return Self.relations[relation] == .less ? id < operand : id > operand
   }
 
-  /// The number that belongs to the target; 0 if the client sent none.
+  /// The integer operand for the comparison's target, or 0 if the client sent none.
   private var operand: Int64 { numbers[target + 4] ?? 0 }
 }
 
 extension Comparison {
-  /// Holds always or never, without a scan. It names `range` so that permissions are checked.
+  /// Returns a comparison that is always true or always false, and needs no scan. It includes
+  /// `range` so that permissions are checked.
   static func constant(_ holds: Bool, on range: KeyRange) -> Comparison {
     Comparison(range: range, relation: .less, target: .modRevision(Revision(holds ? .max : 0)))
   }

@@ -4,7 +4,7 @@ internal import ClientProtocol
 /// The keys from `low` up to, but excluding, `high`.
 struct KeyInterval {
   let low: Bytes
-  /// Nil: unbounded.
+  /// Nil if there is no upper bound.
   let high: Bytes?
 
   var isEmpty: Bool { high.map { !low.lexicographicallyPrecedes($0) } ?? false }
@@ -14,7 +14,7 @@ struct KeyInterval {
     return high == low + [0] ? .key(low) : KeyRange(start: low, end: .before(high))
   }
 
-  /// Nil if they have no key in common.
+  /// Returns nil if the intervals do not overlap.
   func intersection(_ other: KeyInterval) -> KeyInterval? {
     let common = KeyInterval(
       low: low.lexicographicallyPrecedes(other.low) ? other.low : low,

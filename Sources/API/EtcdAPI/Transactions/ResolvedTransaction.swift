@@ -2,34 +2,35 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import KeyValueStore
 
-/// An etcd transaction in the store's terms.
+/// An etcd transaction translated into a store transaction.
 ///
-/// What the store cannot evaluate is replaced by what a read found: the value or lease that a put
-/// keeps (`ignore_value`, `ignore_lease`), and the result of a lease comparison that has no
-/// unsigned form. The transaction is then nested in one that checks that those reads still hold.
+/// Parts that the store cannot evaluate are replaced by the results of a prior read: the value or
+/// lease that a put preserves (`ignore_value`, `ignore_lease`), and lease comparisons with no
+/// unsigned equivalent. The transaction is then nested in one that checks that those reads are
+/// still valid.
 struct ResolvedTransaction {
   private(set) var transaction = Transaction(compare: [], success: [], failure: [])
-  /// The reads that were needed and not given. Unless it is empty, `transaction` is only good for
-  /// measuring the request.
+  /// The reads whose results are still needed. Unless this is empty, `transaction` may be used only
+  /// to measure the request.
   private(set) var missingReads: [RangeRequest] = []
-  /// Whether a put keeps something of a key that does not exist. If its branch is taken, the store
-  /// rejects the whole transaction as `compacted`.
+  /// Whether a put uses `ignore_value` or `ignore_lease` on a key that does not exist. If its
+  /// branch is taken, the store rejects the whole transaction as `compacted`.
   private(set) var hasMissingKey = false
   private var guards: [Comparison] = []
-  /// Comparisons and operations, at all levels together.
+  /// The number of comparisons and operations, across all nesting levels.
   private var size = 0
-  private let found: [KeySpan: KeySelection]
+  private let readResults: [KeySpan: KeySelection]
   private let omitsPrevious: Bool
 
   /// - Parameters:
-  ///   - found: the results of the `missingReads` of an earlier translation.
-  ///   - omitsPrevious: ignore `prev_kv`.
+  ///   - readResults: The results of the `missingReads` of an earlier translation.
+  ///   - omitsPrevious: Whether to ignore `prev_kv`.
   init(
-    _ request: TxnRequest, found: [KeySpan: KeySelection] = [:], omitsPrevious: Bool = false
-  ) throws(Status) {
-    self.found = found
+    _ request: TxnRequest, readResults: [KeySpan: KeySelection] = [:], omitsPrevious: Bool = false
+  ) throws(GRPCStatus) {
+    self.readResults = readResults
     self.omitsPrevious = omitsPrevious
-    transaction = try translate(request, most: Limits.transactionSteps)
+    transaction = try translate(request, limit: Limits.transactionSteps)
     guard isGuarded else { return }
     try count(guards.count + 1)
     transaction = Transaction(compare: guards, success: [.transaction(transaction)], failure: [])
@@ -45,71 +46,78 @@ struct ResolvedTransaction {
     return nested
   }
 
-  /// - Parameter most: how long each list may be.
-  private mutating func translate(_ request: TxnRequest, most: Int) throws(Status) -> Transaction {
+  /// - Parameter limit: The maximum length of the compare, success and failure lists.
+  private mutating func translate(_ request: TxnRequest, limit: Int) throws(GRPCStatus)
+    -> Transaction
+  {
     let longest = max(request.compare.count, request.success.count, request.failure.count)
-    guard longest <= most else { throw .tooManySteps }
+    guard longest <= limit else { throw .tooManySteps }
     var result = Transaction(compare: [], success: [], failure: [])
     for comparison in request.compare { try translate(comparison, into: &result.compare) }
     try count(result.compare.count + request.success.count + request.failure.count)
-    for step in request.success { result.success.append(try translate(step, most: most - longest)) }
-    for step in request.failure { result.failure.append(try translate(step, most: most - longest)) }
+    for step in request.success {
+      result.success.append(try translate(step, limit: limit - longest))
+    }
+    for step in request.failure {
+      result.failure.append(try translate(step, limit: limit - longest))
+    }
     return result
   }
 
-  private mutating func count(_ added: Int) throws(Status) {
+  private mutating func count(_ added: Int) throws(GRPCStatus) {
     size += added
     guard size <= Limits.commandSteps else { throw .tooManySteps }
   }
 
   private mutating func translate(
-    _ step: TxnRequest.Step, most: Int
-  ) throws(Status) -> Transaction.Step {
+    _ step: TxnRequest.Step, limit: Int
+  ) throws(GRPCStatus) -> Transaction.Step {
     switch step {
     case .none: throw .noSuchKey
     case .range(let range): return .range(try range.query())
     case .put(let request):
       var put = try request.put()
       if omitsPrevious { put.wantsPrevious = false }
-      return request.keepsValue || request.keepsLease ? resolve(put, request) : .put(put)
+      return request.ignoreValue || request.ignoreLease ? resolve(put, request) : .put(put)
     case .delete(let request):
       var delete = try request.delete()
       if omitsPrevious { delete.wantsPrevious = false }
       return .delete(delete)
-    case .transaction(let nested): return .transaction(try translate(nested, most: most))
+    case .transaction(let nested): return .transaction(try translate(nested, limit: limit))
     }
   }
 
-  // MARK: What needs a read
+  // MARK: Operations that need a prior read
 
   private mutating func read(_ span: KeySpan, needsValue: Bool) -> KeySelection? {
-    if let result = found[span] { return result }
-    if let known = missingReads.firstIndex(where: { $0.span == span }) {
-      if needsValue { missingReads[known].keysOnly = false }
+    if let result = readResults[span] { return result }
+    if let index = missingReads.firstIndex(where: { $0.span == span }) {
+      if needsValue { missingReads[index].keysOnly = false }
     } else {
       missingReads.append(RangeRequest(span: span, keysOnly: !needsValue))
     }
     return nil
   }
 
-  /// Guards only what is kept, so that other writes to the key cause no retry.
-  private mutating func resolve(_ given: Put, _ request: PutRequest) -> Transaction.Step {
-    var put = given
+  /// Fills in the value or lease that a put preserves. Only that part is guarded, so that other
+  /// writes to the key cause no retry.
+  private mutating func resolve(_ original: Put, _ request: PutRequest) -> Transaction.Step {
+    var put = original
     let key = KeyRange.key(put.key)
-    guard let read = read(KeySpan(key: put.key), needsValue: request.keepsValue) else {
+    guard let read = read(KeySpan(key: put.key), needsValue: request.ignoreValue) else {
       return .put(put)
     }
     guard let item = read.keys.first?.copy else {
       hasMissingKey = true
       guards.append(.isEmpty(key))
-      // The store has no operation that only fails, but no read at revision 0 succeeds.
+      // The store has no explicit failure operation, but a read at revision 0 always fails.
       return .range(RangeQuery(range: key, revision: Revision(0)))
     }
-    if request.keepsLease {
+    if request.ignoreLease {
       put.lease = item.lease
       guardLease(of: item)
     }
-    if request.keepsValue {
+    if request.ignoreValue {
       put.value = item.value
       let isShort = item.value.count <= Limits.comparedValueBytes
       let target: Comparison.Target = isShort ? .value(item.value) : .modRevision(item.modRevision)
@@ -120,7 +128,7 @@ struct ResolvedTransaction {
 
   private mutating func translate(
     _ request: CompareRequest, into comparisons: inout [Comparison]
-  ) throws(Status) {
+  ) throws(GRPCStatus) {
     guard try !request.append(to: &comparisons) else { return }
     let range = try request.span.range()
     guard let read = read(request.span, needsValue: false) else { return }

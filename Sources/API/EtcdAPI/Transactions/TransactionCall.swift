@@ -8,7 +8,7 @@ internal import KeyValueStore
 /// It is submitted again only while nothing was applied, a bounded number of times, and not after
 /// the deadline or after the client has cancelled the call.
 final class TransactionCall {
-  typealias Completion = (Result<TransactionResponse, Status>) -> Void
+  typealias Completion = (Result<TxnResponse, GRPCStatus>) -> Void
 
   private let request: TxnRequest
   private let context: CallContext
@@ -30,7 +30,7 @@ final class TransactionCall {
   private var requestLimit: Int { context.server.settings.requestBytes }
 
   /// - Throws: if the request is invalid.
-  func start() throws(Status) {
+  func start() throws(GRPCStatus) {
     let resolved = try ResolvedTransaction(request)
     if request.isSerializable { context.request.transactionConsistency = .stale }
     dependencies = resolved.missingReads
@@ -38,9 +38,10 @@ final class TransactionCall {
     guard Command(.transaction(resolved.transaction)).encoded().count <= requestLimit else {
       throw .tooLarge
     }
-    // The store will not see a put of a missing key as a write.
-    do throws(StoreRefusal) { try Store.checkWrites(of: resolved.transaction) } catch {
-      throw Status(error)
+    // Check for duplicate writes now: a put that preserves part of a missing key will not reach the
+    // store as a write.
+    do throws(StoreRejection) { try Store.checkWrites(of: resolved.transaction) } catch {
+      throw GRPCStatus(error)
     }
     attempt()
   }
@@ -48,16 +49,17 @@ final class TransactionCall {
   /// Continues after the store has rejected the request for the size of its previous values.
   func startWithoutPrevious() {
     omitsPrevious = true
-    // A trial read: if the response has no room for them either, nothing may be deleted.
+    // Read the previous values first: if they do not fit into a response, nothing must be deleted.
     read(request.previousSpans.map { RangeRequest(span: $0) }) { _ in self.attempt() }
   }
 
   private func attempt() {
     read(dependencies) { results in
       let found = Dictionary(zip(self.dependencies.map(\.span), results)) { $1 }
-      do throws(Status) {
+      do throws(GRPCStatus) {
         self.submit(
-          try ResolvedTransaction(self.request, found: found, omitsPrevious: self.omitsPrevious))
+          try ResolvedTransaction(
+            self.request, readResults: found, omitsPrevious: self.omitsPrevious))
       } catch {
         self.completion(.failure(error))
       }
@@ -101,12 +103,14 @@ final class TransactionCall {
     attempt()
   }
 
-  private func complete(_ outcome: TransactionResult, at revision: Revision, _ header: Header) {
-    guard omitsPrevious || !TransactionCompletion.isComplete(outcome, of: request) else {
+  private func complete(
+    _ outcome: TransactionResult, at revision: Revision, _ header: EtcdResponseHeader
+  ) {
+    guard omitsPrevious || !TxnResponseBuilder.isComplete(outcome, of: request) else {
       return completion(
-        .success(TransactionResponse(result: outcome, revision: revision, header: header)))
+        .success(TxnResponse(result: outcome, revision: revision, header: header)))
     }
-    let plan = TransactionCompletion(request, outcome, at: revision, lacksPrevious: omitsPrevious)
+    let plan = TxnResponseBuilder(request, outcome, at: revision, lacksPrevious: omitsPrevious)
     context.select(plan.jobs) { result in
       switch result {
       case .success(let read):

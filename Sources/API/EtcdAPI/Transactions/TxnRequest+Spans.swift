@@ -1,6 +1,6 @@
 extension TxnRequest {
-  /// As in etcd: all of its operations are serializable ranges. One without any only compares, and
-  /// is linearizable here.
+  /// Whether all operations are serializable range reads, as in etcd. A transaction with only
+  /// comparisons is treated as linearizable.
   var isSerializable: Bool {
     func isSerializable(_ step: Step) -> Bool {
       if case .range(let range) = step { range.isSerializable } else { false }
@@ -9,7 +9,7 @@ extension TxnRequest {
       && failure.allSatisfy(isSerializable)
   }
 
-  /// The keys whose previous values an operation of either branch asks for.
+  /// The keys for which an operation in either branch sets `prev_kv`.
   var previousSpans: [KeySpan] {
     (success + failure).flatMap { step -> [KeySpan] in
       if case .transaction(let nested) = step { return nested.previousSpans }
@@ -28,7 +28,7 @@ extension TxnRequest.Step {
     }
   }
 
-  /// The same, if it asks for their previous values.
+  /// The written keys, if the operation sets `prev_kv`.
   var previousSpan: KeySpan? {
     switch self {
     case .put(let put): put.wantsPrevious ? writtenSpan : nil

@@ -1,47 +1,47 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// The requests about users and roles. They share their fields' numbers; of each only some mean
-/// something.
+/// Decodes any user or role request. The messages share field numbers, whose meaning depends on the
+/// method.
 struct AuthRequest: RequestMessage {
-  /// Of the user or role that is meant.
-  var first = ""
+  /// Field 1: the user or role name.
+  var name = ""
   /// Field 2: a password, a role, a permission, or a key.
-  var second: Bytes = []
+  var field2: Bytes = []
   /// Field 3: options, or the end of a range.
-  var third: Bytes = []
+  var field3: Bytes = []
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
-    case 1: first = try field.text()
-    case 2: second = try field.bytes()
-    case 3: third = try field.bytes()
+    case 1: name = try field.text()
+    case 2: field2 = try field.bytes()
+    case 3: field3 = try field.bytes()
     case 4:
-      throw Status(
+      throw GRPCStatus(
         .unimplemented, "pre-hashed passwords are not supported; send the password itself")
     case _: break
     }
   }
 
-  var password: Bytes { second }
+  var password: Bytes { field2 }
 
-  var role: String { String(decoding: second, as: UTF8.self) }
+  var role: String { String(decoding: field2, as: UTF8.self) }
 
-  /// Of the options, which hold one flag.
-  var hasNoPassword: Bool { third == [8, 1] }
+  /// Whether the options message, which has only one field, sets `no_password`.
+  var hasNoPassword: Bool { field3 == [8, 1] }
 
-  func range() throws(Status) -> KeyRange {
+  func range() throws(GRPCStatus) -> KeyRange {
     var span = KeySpan()
-    (span.key, span.end) = (second, third)
-    return try span.watched()
+    (span.key, span.end) = (field2, field3)
+    return try span.rangeAllowingEmptyKey()
   }
 
-  func permission() throws(Status) -> Permission {
-    guard !second.isEmpty else { throw .noPermission }
-    let wanted = try PermissionMessage(second)
+  func permission() throws(GRPCStatus) -> Permission {
+    guard !field2.isEmpty else { throw .noPermission }
+    let message = try PermissionMessage(field2)
     let access: [Permission.Access] = [.read, .write, .readAndWrite]
-    guard access.indices.contains(wanted.kind) else { throw .noPermission }
-    return Permission(access[wanted.kind], on: try wanted.span.watched())
+    guard access.indices.contains(message.kind) else { throw .noPermission }
+    return Permission(access[message.kind], on: try message.span.rangeAllowingEmptyKey())
   }
 }
 
@@ -50,9 +50,9 @@ private struct PermissionMessage: RequestMessage {
   var kind = 0
   var span = KeySpan()
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
-    case 1: kind = try field.choice()
+    case 1: kind = try field.enumValue()
     case 2: span.key = try field.bytes()
     case 3: span.end = try field.bytes()
     case _: break

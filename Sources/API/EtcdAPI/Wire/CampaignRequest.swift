@@ -1,13 +1,13 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// Whoever wants a lock, or to lead: `LockRequest` and `CampaignRequest` of etcd.
+/// Decodes etcd's `LockRequest` and `CampaignRequest`.
 struct CampaignRequest: RequestMessage {
   var name: Bytes = []
   var lease: Int64 = 0
   var value: Bytes = []
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: name = try field.bytes()
     case 2: lease = try field.int64()
@@ -17,14 +17,14 @@ struct CampaignRequest: RequestMessage {
   }
 }
 
-/// The credential that a client leads.
+/// A client's proof that it is the leader of an election.
 struct LeaderKey: RequestMessage {
   var name: Bytes = []
   var key: Bytes = []
   var revision: Int64 = 0
   var lease: Int64 = 0
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: name = try field.bytes()
     case 2: key = try field.bytes()
@@ -34,7 +34,7 @@ struct LeaderKey: RequestMessage {
     }
   }
 
-  func write(_ field: Int, to writer: inout FieldWriter) {
+  func write(_ field: Int, to writer: inout ProtobufWriter) {
     writer.write(field) {
       $0.write(1, name)
       $0.write(2, key)
@@ -50,12 +50,12 @@ struct LeaderKey: RequestMessage {
   }
 }
 
-/// `ProclaimRequest` and `ResignRequest` of etcd.
+/// Decodes etcd's `ProclaimRequest` and `ResignRequest`.
 struct LeaderRequest: RequestMessage {
   var leader: LeaderKey?
   var value: Bytes = []
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: leader = try LeaderKey(try field.bytes())
     case 2: value = try field.bytes()

@@ -17,19 +17,19 @@ protocol KeyFields {
 }
 
 extension KeyFields {
-  /// The length of its `mvccpb.KeyValue`.
+  /// Returns the size of the encoded `mvccpb.KeyValue`.
   func messageSize(withValue: Bool) -> Int {
-    func field(_ number: UInt64) -> Int { number == 0 ? 0 : 1 + FieldWriter.size(of: number) }
+    func field(_ number: UInt64) -> Int { number == 0 ? 0 : 1 + ProtobufWriter.size(of: number) }
     let (key, value) = (keyCount, withValue ? valueCount : 0)
     let numbers = field(createRevision.number) + field(modRevision.number) + field(version)
     return field(UInt64(key)) + key + field(UInt64(value)) + value + numbers
       + field(lease?.number ?? 0)
   }
 
-  /// The same as a field of another message, with a field number below 16.
+  /// Returns the encoded size including the tag and length prefix, for a field number below 16.
   func fieldSize(withValue: Bool) -> Int {
     let size = messageSize(withValue: withValue)
-    return 1 + FieldWriter.size(of: UInt64(size)) + size
+    return 1 + ProtobufWriter.size(of: UInt64(size)) + size
   }
 
   func valuePrecedes(_ other: Self) -> Bool {

@@ -1,49 +1,51 @@
 internal import KeyValueStore
 
-/// Produces the bytes of a message with splices, a part at a time.
+/// Incrementally encodes a protobuf message, expanding its splices.
 struct MessageEncoder {
-  private let message: FieldWriter
-  /// Of `message.bytes`.
+  private let message: ProtobufWriter
+  /// The read position in `message.bytes`.
   private var offset = 0
-  private var splice = 0
-  /// Keys or bytes of that splice.
-  private var taken = 0
+  private var spliceIndex = 0
+  /// The number of keys or bytes already written from the current splice.
+  private var spliceOffset = 0
 
-  init(_ message: FieldWriter) { self.message = message }
+  init(_ message: ProtobufWriter) { self.message = message }
 
-  /// The whole message.
-  static func bytes(of message: FieldWriter) -> [UInt8] {
+  /// Encodes the whole message at once.
+  static func bytes(of message: ProtobufWriter) -> [UInt8] {
     guard !message.splices.isEmpty else { return message.bytes }
-    var (encoder, output) = (MessageEncoder(message), FieldWriter(capacity: message.size))
+    var (encoder, output) = (MessageEncoder(message), ProtobufWriter(capacity: message.size))
     _ = encoder.write(to: &output, upTo: .max)
     return output.bytes
   }
 
-  /// Appends to `output` until that has `limit` bytes. A key is never split, so it may exceed that.
-  /// - Returns: whether the message is complete.
-  mutating func write(to output: inout FieldWriter, upTo limit: Int) -> Bool {
+  /// Appends to `output` until it has `limit` bytes, or slightly more, because a key is never
+  /// split.
+  /// - Returns: Whether the message is complete.
+  mutating func write(to output: inout ProtobufWriter, upTo limit: Int) -> Bool {
     while true {
       let end =
-        splice < message.splices.count ? message.splices[splice].offset : message.bytes.count
+        spliceIndex < message.splices.count
+        ? message.splices[spliceIndex].offset : message.bytes.count
       guard Self.copy(message.bytes, &offset, end, to: &output, limit) else { return false }
-      guard splice < message.splices.count else { return true }
-      switch message.splices[splice].content {
+      guard spliceIndex < message.splices.count else { return true }
+      switch message.splices[spliceIndex].content {
       case .fields(let bytes):
-        guard Self.copy(bytes, &taken, bytes.count, to: &output, limit) else { return false }
+        guard Self.copy(bytes, &spliceOffset, bytes.count, to: &output, limit) else { return false }
       case .keys(let field, let selection):
-        for key in selection.keys.dropFirst(taken) {
+        for key in selection.keys.dropFirst(spliceOffset) {
           guard output.size < limit else { return false }
           output.write(field, key, withValue: selection.hasValues)
-          taken += 1
+          spliceOffset += 1
         }
       }
-      (splice, taken) = (splice + 1, 0)
+      (spliceIndex, spliceOffset) = (spliceIndex + 1, 0)
     }
   }
 
   /// - Returns: whether `start` has reached `end`.
   private static func copy(
-    _ bytes: [UInt8], _ start: inout Int, _ end: Int, to output: inout FieldWriter, _ limit: Int
+    _ bytes: [UInt8], _ start: inout Int, _ end: Int, to output: inout ProtobufWriter, _ limit: Int
   ) -> Bool {
     let count = min(end - start, max(0, limit - output.size))
     output.append(raw: bytes[start..<start + count])

@@ -1,19 +1,20 @@
 internal import BinaryCodec
 internal import ClientProtocol
 
-/// Which keys a client means.
+/// The `key` and `range_end` fields of an etcd request.
 struct KeySpan: Hashable {
   var key: Bytes = []
   var end: Bytes = []
 
-  /// - Throws: when there is no key.
-  func range() throws(Status) -> KeyRange {
+  /// - Throws: If the key is empty or too long.
+  func range() throws(GRPCStatus) -> KeyRange {
     guard !key.isEmpty else { throw .noKey }
-    return try watched()
+    return try rangeAllowingEmptyKey()
   }
 
-  /// The same for a watch, which may begin with no key: with the first of all.
-  func watched() throws(Status) -> KeyRange {
+  /// Like `range()`, but for watches and permissions, where an empty key means the start of the key
+  /// space.
+  func rangeAllowingEmptyKey() throws(GRPCStatus) -> KeyRange {
     guard key.count <= (end.isEmpty ? SizeLimits.keyBytes : SizeLimits.boundBytes) else {
       throw .tooLarge
     }
@@ -21,7 +22,7 @@ struct KeySpan: Hashable {
     return KeyRange(start: key, end: end == [0] ? .unbounded : .before(end))
   }
 
-  /// Whether no key can lie in it.
+  /// Whether the range cannot contain any key.
   var isEmpty: Bool { !end.isEmpty && end != [0] && !key.lexicographicallyPrecedes(end) }
 }
 
@@ -34,37 +35,37 @@ struct RangeRequest: RequestMessage {
   var isSerializable = false
   var keysOnly = false
   var countOnly = false
-  var modRevisions = Bounds()
-  var createRevisions = Bounds()
+  var modRevisions = RevisionBounds()
+  var createRevisions = RevisionBounds()
 
-  /// 0: there is no bound.
-  struct Bounds {
-    var least: Int64 = 0
-    var most: Int64 = 0
+  /// An inclusive revision filter. A bound of 0 means unbounded.
+  struct RevisionBounds {
+    var minimum: Int64 = 0
+    var maximum: Int64 = 0
 
-    var isOpen: Bool { least == 0 && most == 0 }
+    var isUnbounded: Bool { minimum == 0 && maximum == 0 }
 
-    func admits(_ revision: Revision) -> Bool {
-      (least == 0 || Int64(clamping: revision.number) >= least)
-        && (most == 0 || Int64(clamping: revision.number) <= most)
+    func contains(_ revision: Revision) -> Bool {
+      (minimum == 0 || Int64(clamping: revision.number) >= minimum)
+        && (maximum == 0 || Int64(clamping: revision.number) <= maximum)
     }
   }
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: span.key = try field.bytes()
     case 2: span.end = try field.bytes()
     case 3: limit = try field.int64()
     case 4: revision = try field.int64()
-    case 5: order = try field.choice()
-    case 6: target = try field.choice()
+    case 5: order = try field.enumValue()
+    case 6: target = try field.enumValue()
     case 7: isSerializable = try field.bool()
     case 8: keysOnly = try field.bool()
     case 9: countOnly = try field.bool()
-    case 10: modRevisions.least = try field.int64()
-    case 11: modRevisions.most = try field.int64()
-    case 12: createRevisions.least = try field.int64()
-    case 13: createRevisions.most = try field.int64()
+    case 10: modRevisions.minimum = try field.int64()
+    case 11: modRevisions.maximum = try field.int64()
+    case 12: createRevisions.minimum = try field.int64()
+    case 13: createRevisions.maximum = try field.int64()
     case _: break
     }
   }
@@ -75,17 +76,17 @@ struct PutRequest: RequestMessage {
   var value: Bytes = []
   var lease: Int64 = 0
   var wantsPrevious = false
-  var keepsValue = false
-  var keepsLease = false
+  var ignoreValue = false
+  var ignoreLease = false
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: key = try field.bytes()
     case 2: value = try field.bytes()
     case 3: lease = try field.int64()
     case 4: wantsPrevious = try field.bool()
-    case 5: keepsValue = try field.bool()
-    case 6: keepsLease = try field.bool()
+    case 5: ignoreValue = try field.bool()
+    case 6: ignoreLease = try field.bool()
     case _: break
     }
   }
@@ -95,7 +96,7 @@ struct DeleteRangeRequest: RequestMessage {
   var span = KeySpan()
   var wantsPrevious = false
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: span.key = try field.bytes()
     case 2: span.end = try field.bytes()
@@ -109,14 +110,14 @@ struct CompareRequest: RequestMessage {
   var relation = 0
   var target = 0
   var span = KeySpan()
-  /// The operand is the one that belongs to the target; an absent one is 0.
+  /// The integer operands by field number. Only the target's operand is used, and it defaults to 0.
   var numbers: [Int: Int64] = [:]
   var value: Bytes = []
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
-    case 1: relation = try field.choice()
-    case 2: target = try field.choice()
+    case 1: relation = try field.enumValue()
+    case 2: target = try field.enumValue()
     case 3: span.key = try field.bytes()
     case 4, 5, 6, 8: numbers[field.number] = try field.int64()
     case 7: value = try field.bytes()
@@ -138,7 +139,7 @@ struct TxnRequest: RequestMessage {
   var compare: [CompareRequest] = []
   var success: [Step] = []
   var failure: [Step] = []
-  /// How deep it stands.
+  /// The nesting depth; 1 for the outermost transaction.
   private var depth = 1
 
   init() {}
@@ -146,14 +147,14 @@ struct TxnRequest: RequestMessage {
   /// A transaction of one operation.
   init(_ step: Step) { success = [step] }
 
-  private init(_ message: Bytes, depth: Int) throws(Status) {
+  private init(_ message: Bytes, depth: Int) throws(GRPCStatus) {
     guard depth <= Limits.nesting else { throw .tooManySteps }
     self.depth = depth
-    var reader = FieldReader(message)
-    while let field = try reader.next() { try take(field) }
+    var reader = ProtobufReader(message)
+    while let field = try reader.next() { try decodeField(field) }
   }
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: compare.append(try CompareRequest(try field.bytes()))
     case 2: success.append(try readStep(try field.bytes()))
@@ -162,9 +163,9 @@ struct TxnRequest: RequestMessage {
     }
   }
 
-  private func readStep(_ message: Bytes) throws(Status) -> Step {
+  private func readStep(_ message: Bytes) throws(GRPCStatus) -> Step {
     var step = Step.none
-    var reader = FieldReader(message)
+    var reader = ProtobufReader(message)
     while let field = try reader.next() {
       switch field.number {
       case 1: step = .range(try RangeRequest(try field.bytes()))
@@ -180,10 +181,10 @@ struct TxnRequest: RequestMessage {
 
 struct CompactionRequest: RequestMessage {
   var revision: Int64 = 0
-  /// Answer only when the old versions are gone.
+  /// etcd's `physical` flag, which requests a response only after old versions are removed.
   var isPhysical = false
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: revision = try field.int64()
     case 2: isPhysical = try field.bool()

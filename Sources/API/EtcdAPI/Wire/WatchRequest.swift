@@ -2,20 +2,20 @@ internal import BinaryCodec
 internal import ClientProtocol
 
 struct WatchRequest: RequestMessage {
-  enum Wish {
+  enum Action {
     case none
     case create(WatchCreateRequest)
     case cancel(Int64)
     case progress
   }
 
-  var wish = Wish.none
+  var action = Action.none
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
-    case 1: wish = .create(try WatchCreateRequest(try field.bytes()))
-    case 2: wish = .cancel(try LeaseRequest(try field.bytes()).first)
-    case 3: wish = .progress
+    case 1: action = .create(try WatchCreateRequest(try field.bytes()))
+    case 2: action = .cancel(try LeaseRequest(try field.bytes()).field1)
+    case 3: action = .progress
     case _: break
     }
   }
@@ -29,30 +29,30 @@ struct WatchCreateRequest: RequestMessage {
   var wantsDeletes = true
   var wantsPrevious = false
   var id: Int64 = 0
-  /// Long answers may come in parts.
-  var takesParts = false
-  /// By a later message, while it was queued.
+  /// Whether large responses may be split into fragments.
+  var allowsFragments = false
+  /// Set if the client canceled the watch while this request was queued.
   var isCancelled = false
 
-  mutating func take(_ field: FieldReader.Field) throws(Status) {
+  mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: span.key = try field.bytes()
     case 2: span.end = try field.bytes()
     case 3: start = try field.int64()
     case 4: wantsProgress = try field.bool()
-    case 5: try takeFilters(field)
+    case 5: try decodeFilters(field)
     case 6: wantsPrevious = try field.bool()
     case 7: id = try field.int64()
-    case 8: takesParts = try field.bool()
+    case 8: allowsFragments = try field.bool()
     case _: break
     }
   }
 
-  /// One number, or several in a run of bytes: a reader must take both.
-  private mutating func takeFilters(_ field: FieldReader.Field) throws(Status) {
+  /// Accepts both the packed and the unpacked encoding, as protobuf requires.
+  private mutating func decodeFilters(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.value {
     case .number(let number): filter(number)
-    case .bytes(let run): for byte in run { filter(UInt64(byte)) }
+    case .bytes(let packed): for byte in packed { filter(UInt64(byte)) }
     case .fixed: throw .malformed("wrong wire type of field \(field.number)")
     }
   }
@@ -63,9 +63,9 @@ struct WatchCreateRequest: RequestMessage {
   }
 
   /// - Parameter progress: the interval of progress notifications, in milliseconds.
-  func query(progress: UInt32) throws(Status) -> WatchQuery {
+  func query(progress: UInt32) throws(GRPCStatus) -> WatchQuery {
     var query = WatchQuery(
-      range: try span.watched(), from: start > 0 ? Revision(UInt64(start)) : nil,
+      range: try span.rangeAllowingEmptyKey(), from: start > 0 ? Revision(UInt64(start)) : nil,
       wantsPuts: wantsPuts, wantsDeletes: wantsDeletes, wantsPrevious: wantsPrevious,
       progress: wantsProgress ? progress : nil)
     query.inOperationOrder = true
@@ -73,36 +73,36 @@ struct WatchCreateRequest: RequestMessage {
   }
 }
 
-/// What a client that watches hears.
+/// A message sent to the client on a watch stream.
 struct WatchResponse {
-  var header: Header
+  var header: EtcdResponseHeader
   var id: Int64
   var isCreated = false
   var isCancelled = false
   var compacted: Revision?
   var reason = ""
-  var isPart = false
+  var isFragment = false
   var events: [(revision: Revision, event: KeyEvent)] = []
-  /// Events that precede those, from `encoded`.
-  var earlier: [[UInt8]] = []
+  /// Already encoded events, which are written before `events`.
+  var encodedEvents: [[UInt8]] = []
 
-  /// Events as the fields of a response.
+  /// Encodes events as the `events` field of a response.
   static func encoded(_ events: [(revision: Revision, event: KeyEvent)]) -> [UInt8] {
-    var writer = FieldWriter(capacity: events.reduce(0) { $0 + $1.event.size + 128 })
+    var writer = ProtobufWriter(capacity: events.reduce(0) { $0 + $1.event.size + 128 })
     for (revision, event) in events { writer.write(11, event, at: revision) }
     return writer.bytes
   }
 
-  var message: FieldWriter {
-    var writer = FieldWriter(capacity: events.reduce(128) { $0 + $1.event.size + 128 })
+  var message: ProtobufWriter {
+    var writer = ProtobufWriter(capacity: events.reduce(128) { $0 + $1.event.size + 128 })
     writer.write(header)
     writer.write(2, id)
     writer.write(3, isCreated)
     writer.write(4, isCancelled)
     writer.write(5, compacted?.number ?? 0)
     writer.write(6, reason)
-    writer.write(7, isPart)
-    for fields in earlier { writer.splice(fields) }
+    writer.write(7, isFragment)
+    for fields in encodedEvents { writer.splice(fields) }
     for (revision, event) in events { writer.write(11, event, at: revision) }
     return writer
   }

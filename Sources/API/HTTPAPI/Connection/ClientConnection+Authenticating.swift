@@ -2,16 +2,16 @@ internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
 
-// Later requests of the connection wait while one is authenticated.
+// While a request is being authenticated, later requests on the same connection wait.
 extension ClientConnection {
   func authenticate(_ request: Request) {
     request.credential = request.fields.credential ?? certificate
     isAuthenticating = true
     var isAsynchronous = false
-    let isWanted = { self.context != nil }
+    let isStillNeeded = { self.context != nil }
     server.services.authenticate(
       request.credential, as: request.route.access, action: request.route.name,
-      isWanted: isWanted
+      isStillNeeded: isStillNeeded
     ) { result in
       self.isAuthenticating = false
       // The client may have gone, or the request may have been rejected for another reason.
@@ -27,10 +27,10 @@ extension ClientConnection {
     switch result {
     case .success(let caller):
       request.caller = caller
-      carryOut(request)
+      dispatch(request)
     case .failure(let error):
-      refuseNewest(Refusal(error))
-      settle()
+      rejectNewest(HTTPRejection(error))
+      writeReadyResponses()
     }
   }
 
@@ -38,7 +38,7 @@ extension ClientConnection {
     guard context != nil else { return }
     var bytes = ByteBuffer()
     swap(&bytes, &unread)
-    work(on: &bytes)
+    processInput(from: &bytes)
     resumeReading()
   }
 }

@@ -7,81 +7,83 @@ internal import NIOCore
 extension ClientConnection {
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     var bytes = unwrapInboundIn(data)
-    server.gauges.receivedBytes += UInt64(bytes.readableBytes)
-    if language == .http2 { return context.fireChannelRead(wrapInboundOut(bytes)) }
-    if case .idle = intake { begin(.head) }
+    server.metrics.receivedBytes += UInt64(bytes.readableBytes)
+    if wireProtocol == .http2 { return context.fireChannelRead(wrapInboundOut(bytes)) }
+    if case .idle = inputState { setInputState(.head) }
     if unread.readableBytes > 0 {
       unread.writeBuffer(&bytes)
       swap(&unread, &bytes)
       unread = ByteBuffer()
     }
-    if language == .unknown, hear(bytes) {
+    if wireProtocol == .unknown, detectProtocol(bytes) {
       return context.fireChannelRead(wrapInboundOut(bytes))
     }
-    work(on: &bytes)
+    processInput(from: &bytes)
   }
 
-  /// Takes the requests in `bytes`, and keeps what is not whole.
-  func work(on bytes: inout ByteBuffer) {
+  /// Processes the requests in `bytes` and saves any incomplete remainder.
+  func processInput(from bytes: inout ByteBuffer) {
     decode(&bytes)
     guard bytes.readableBytes > 0, self.context != nil else { return }
-    if case .ended = intake { return }
+    if case .ended = inputState { return }
     // Copied, so that a few bytes do not keep the whole read buffer in memory.
     unread = ByteBuffer(bytes: bytes.readableBytesView)
-    if case .idle = intake { begin(.head) }
+    if case .idle = inputState { setInputState(.head) }
   }
 
-  /// Finds out what the client speaks.
-  /// - Returns: whether others answer it.
-  private func hear(_ bytes: ByteBuffer) -> Bool {
+  /// Detects the protocol from the connection's first bytes.
+  /// - Returns: Whether the connection was handed over to the HTTP/2 handlers.
+  private func detectProtocol(_ bytes: ByteBuffer) -> Bool {
     guard bytes.readableBytes >= 3 else { return false }
-    language = .http1
-    if let refusal = refusalOfEncryption(bytes) {
-      refuseRest(refusal)
+    wireProtocol = .http1
+    if let rejection = tlsRejection(bytes) {
+      rejectAndClose(rejection)
       return false
     }
-    // No method of HTTP/1.1 begins so (RFC 9113, section 3.4).
+    // The HTTP/2 connection preface. No HTTP/1.1 method starts with these bytes (RFC 9113, section
+    // 3.4).
     guard bytes.readableBytesView.starts(with: "PRI".utf8), let serve = server.serveHTTP2,
       let context
     else { return false }
     do {
       try serve(context.channel, certificate)
-      language = .http2
+      wireProtocol = .http2
       return true
     } catch {
       return false
     }
   }
 
-  /// What is wrong with the way in which the client encrypts its connection, or does not.
-  private func refusalOfEncryption(_ bytes: ByteBuffer) -> Refusal? {
-    // A record of TLS begins so (RFC 8446, section 5.1), and no request of HTTP.
-    if bytes.readableBytesView.first == EncryptionDetector.firstByte {
-      return Refusal(.badRequest("this port speaks plain HTTP, not TLS: use http://"))
+  /// Returns a rejection if the client's use of TLS does not match the server's configuration.
+  private func tlsRejection(_ bytes: ByteBuffer) -> HTTPRejection? {
+    // This byte starts a TLS handshake record (RFC 8446, section 5.1) and never an HTTP request.
+    if bytes.readableBytesView.first == TLSDetector.handshakeRecordType {
+      return HTTPRejection(.badRequest("this port speaks plain HTTP, not TLS: use http://"))
     }
     guard let security = server.security else { return nil }
     if !isEncrypted {
-      guard !security.servesPlain else { return nil }
-      return Refusal(.badRequest("this port speaks TLS, not plain HTTP: use https://"))
+      guard !security.allowsPlaintext else { return nil }
+      return HTTPRejection(.badRequest("this port speaks TLS, not plain HTTP: use https://"))
     }
-    // Requests of HTTP/1 are checked one by one, because a joining machine has no certificate.
+    // For HTTP/1 the certificate is checked per request, because a joining node does not have one
+    // yet.
     return bytes.readableBytesView.starts(with: "PRI".utf8) ? missingCertificate : nil
   }
 
-  var missingCertificate: Refusal? {
-    guard server.security?.needsName == true, callerName == nil else { return nil }
+  var missingCertificate: HTTPRejection? {
+    guard server.security?.requiresClientCertificate == true, callerName == nil else { return nil }
     let message =
       """
       this node requires a client certificate issued to a user (tls.ask); pass one with --cert \
       and --key
       """
-    return Refusal(.badRequest(message), status: 403)
+    return HTTPRejection(.badRequest(message), status: 403)
   }
 
   private func decode(_ bytes: inout ByteBuffer) {
-    do throws(FramingFault) {
+    do throws(FramingError) {
       while true {
-        if case .ended = intake { return }
+        if case .ended = inputState { return }
         if isAuthenticating { return }
         switch try decoder.next(&bytes) {
         case .head(let head): receive(head)
@@ -93,14 +95,15 @@ extension ClientConnection {
     } catch {
       switch error {
       case .malformed(let rule):
-        refuseRest(Refusal(.badRequest("malformed HTTP/1.1 request: \(rule)")))
-      case .overflow:
-        refuseRest(
-          Refusal(
-            .exceeds("header_field_bytes, header_bytes or header_count", overflow), status: 431))
-      case .coding:
-        refuseRest(
-          Refusal(.badRequest("Transfer-Encoding must be chunked, and given once"), status: 501))
+        rejectAndClose(HTTPRejection(.badRequest("malformed HTTP/1.1 request: \(rule)")))
+      case .headTooLarge:
+        rejectAndClose(
+          HTTPRejection(
+            .exceeds("header_field_bytes, header_bytes or header_count", headerLimit), status: 431))
+      case .unsupportedTransferCoding:
+        rejectAndClose(
+          HTTPRejection(
+            .badRequest("Transfer-Encoding must be chunked, and given once"), status: 501))
       }
     }
   }
@@ -114,96 +117,99 @@ extension ClientConnection {
     context.fireUserInboundEventTriggered(event)
   }
 
-  /// The client will send nothing more; it may still want its answers.
+  /// Handles a half-close by the client, which may still be waiting for responses.
   private func inputClosed() {
-    guard output != .closed, language != .http2 else {
+    guard outputState != .closed, wireProtocol != .http2 else {
       context?.close(promise: nil)
       return
     }
-    switch intake {
+    switch inputState {
     case .head, .body, .discarding:
-      refuseRest(Refusal(.badRequest("the request is truncated")))
+      rejectAndClose(HTTPRejection(.badRequest("the request is truncated")))
     case .idle, .ended:
-      if exchanges.isEmpty { closeWhenSent() } else { newest.delivery.persistence = .close }
+      if exchanges.isEmpty { closeWhenSent() } else { newestExchange.delivery.persistence = .close }
     }
-    begin(.ended(.byClient))
-    endIfUnheard()
+    setInputState(.ended(.byClient))
+    endStreamIfAbandoned()
   }
 
-  private var overflow: Int { server.limits.headerBytes }
+  private var headerLimit: Int { server.limits.headerBytes }
 
   private func receive(_ head: RequestHead) {
-    switch intake {
+    switch inputState {
     case .ended: return
     case .idle, .head: break
     case .body, .discarding: preconditionFailure("a head came inside a body")
     }
-    refuseNow()
-    var exchange = Exchange(
-      state: .receiving(owesContinue: false),
+    sendDelayedRejection()
+    var exchange = HTTPExchange(
+      state: .receiving(needsContinue: false),
       delivery: .init(
-        isHead: head.method == .head, isOld: head.version == .old,
+        isHead: head.method == .head, isHTTP10: head.version == .http10,
         persistence: persistence(after: head)))
-    do throws(Refusal) {
+    do throws(HTTPRejection) {
       var fields = head.fields
-      try fields.check(head.version)
-      let target = try Refusal.of { () throws(ClientError) in try RequestTarget(head.target) }
-      if listener.holdsNames {
+      try fields.validate(head.version)
+      let target = try HTTPRejection.wrapping { () throws(ClientError) in
+        try RequestTarget(head.target)
+      }
+      if listener.validatesHost {
         try server.names.check(target.authority ?? fields.host, fields.origin)
       } else if server.services.requiresAuthentication {
-        try HostNames.checkOrigin(target.authority ?? fields.host, fields.origin)
+        try AllowedHosts.checkOrigin(target.authority ?? fields.host, fields.origin)
       }
       if head.method == .options {
         if let missingCertificate { throw missingCertificate }
-        exchange.state = .answered(try options(target))
+        exchange.state = .responseReady(try options(target))
         exchanges.append(exchange)
-        begin(.discarding(0))
-        settle()
+        setInputState(.discarding(0))
+        writeReadyResponses()
         return
       }
       let request = try Request(head.method, target, fields, server.limits)
       if let missingCertificate, request.route !== JoinRoutes.join { throw missingCertificate }
-      exchange.state = .receiving(owesContinue: fields.expectsContinue)
+      exchange.state = .receiving(needsContinue: fields.expectsContinue)
       exchanges.append(exchange)
-      begin(.body(request, ByteBuffer()))
-      if fields.expectsContinue { settle() }
+      setInputState(.body(request, ByteBuffer()))
+      if fields.expectsContinue { writeReadyResponses() }
     } catch {
-      exchange.state = .answered(.refusal(error))
+      exchange.state = .responseReady(.rejection(error))
       exchanges.append(exchange)
-      begin(.discarding(0))
+      setInputState(.discarding(0))
       if error.status == 413 || error.status == 417 || head.fields.hasExpectation {
         endInput()
       }
-      settle()
+      writeReadyResponses()
     }
   }
 
-  private func options(_ target: RequestTarget) throws(Refusal) -> Exchange.Answer {
-    guard let allow = Routes.allowed(at: target.path) else {
-      throw Refusal(.noSuchRoute(Routes.meant(by: target.path)))
+  private func options(_ target: RequestTarget) throws(HTTPRejection) -> HTTPExchange.Response {
+    guard let allow = Routes.allowedMethods(at: target.path) else {
+      throw HTTPRejection(.noSuchRoute(Routes.suggestedPath(for: target.path)))
     }
     return .allow(allow)
   }
 
   private func persistence(after head: RequestHead) -> ResponseHead.Persistence {
     guard head.isKeepAlive, !server.isDraining else { return .close }
-    return head.version == .current ? .keepAlive : .keepAliveSpoken
+    return head.version == .http11 ? .keepAlive : .explicitKeepAlive
   }
 
   private func receive(_ part: ByteBuffer) {
-    switch intake {
+    switch inputState {
     case .ended: return
     case .idle, .head: preconditionFailure("a body came without its head")
     case .discarding(let bytes):
       let total = bytes + part.readableBytes
-      intake = .discarding(total)
+      inputState = .discarding(total)
       if total > server.limits.bodyBytes { endInput() }
     case .body(let request, var body):
-      intake = .discarding(0)
-      do throws(Refusal) {
-        try request.bound(body.readableBytes + part.readableBytes, server.limits)
-        guard server.gauges.heldBytes + part.readableBytes <= server.limits.inFlightBytes else {
-          throw Refusal(.overloaded("too much request data is in flight; try again later"))
+      inputState = .discarding(0)
+      do throws(HTTPRejection) {
+        try request.checkBodyLength(body.readableBytes + part.readableBytes, server.limits)
+        guard server.metrics.bufferedBytes + part.readableBytes <= server.limits.inFlightBytes
+        else {
+          throw HTTPRejection(.overloaded("too much request data is in flight; try again later"))
         }
         if body.readableBytes == 0 {
           body = part
@@ -211,21 +217,21 @@ extension ClientConnection {
           if let length = request.fields.contentLength { body.reserveCapacity(length) }
           body.writeImmutableBuffer(part)
         }
-        newest.state = .receiving(owesContinue: false)
-        newest.heldBytes += part.readableBytes
-        server.gauges.heldBytes += part.readableBytes
-        intake = .body(request, body)
+        newestExchange.state = .receiving(needsContinue: false)
+        newestExchange.bufferedBytes += part.readableBytes
+        server.metrics.bufferedBytes += part.readableBytes
+        inputState = .body(request, body)
       } catch {
-        refuseNewest(error)
-        // The rest of a body that was too long is not worth waiting for.
+        rejectNewest(error)
+        // Do not wait for the rest of an oversized body.
         if error.status == 413 { endInput() }
-        settle()
+        writeReadyResponses()
       }
     }
   }
 
   private func receiveEnd() {
-    switch intake {
+    switch inputState {
     case .ended: return
     case .idle, .head: preconditionFailure("a request ended without its head")
     case .discarding: finishRequest()
@@ -235,144 +241,152 @@ extension ClientConnection {
     }
   }
 
-  /// The request has been received in full. One that asked to close is the last that is looked at.
+  /// Marks the request as fully received. Input after a request with `Connection: close` is
+  /// ignored.
   private func finishRequest() {
     if let last = exchanges.last, last.delivery.persistence == .close {
-      begin(.ended(.whole))
+      setInputState(.ended(.afterRequest))
     } else if isClosing {
-      begin(.ended(.whole))
+      setInputState(.ended(.afterRequest))
     } else {
-      begin(.idle)
+      setInputState(.idle)
     }
   }
 
   private func perform(_ request: Request, _ body: ByteBuffer) {
-    guard server.gauges.inFlight < server.limits.inFlight || !request.route.asksNode else {
-      return turnAway()
+    guard server.metrics.inFlight < server.limits.inFlight || !request.route.submitsToNode else {
+      return shedLoad()
     }
     if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
     if certificate == .rootCertificate, request.fields.credential == nil,
       Routes.openToRootCertificate.contains(where: { $0 === request.route })
     {
       request.credential = .rootCertificate
-      carryOut(request)
+      dispatch(request)
     } else if server.services.requiresAuthentication || request.fields.credential != nil {
       authenticate(request)
     } else {
-      // A rewound node accepts root's certificate whether or not authentication is enabled.
+      // A node that is replaying its log accepts the root certificate whether or not authentication
+      // is enabled.
       if request.route.access == .root { request.credential = certificate }
-      carryOut(request)
+      dispatch(request)
     }
   }
 
-  func carryOut(_ request: Request) {
+  func dispatch(_ request: Request) {
     do throws(ClientError) {
       switch request.route.handler {
-      case .asks(let question):
-        let question = try question(request, server.limits)
-        try request.checkReservations(for: question)
-        switch question {
-        case .ask(let asked, let form): try ask(asked, form, for: request)
-        case .write(let operation, let form):
-          try ask(server.services.encode(operation, request.writeOptions), form, for: request)
-        case .wait(let asked, let form):
-          stream(try WatchResponse(asked, .once(form), for: request, on: server))
-        case .follow(let asked, let form):
-          stream(try WatchResponse(asked, .lines(form), for: request, on: server))
+      case .node(let makeQuery):
+        let makeQuery = try makeQuery(request, server.limits)
+        try request.validateHeaderOptions(for: makeQuery)
+        switch makeQuery {
+        case .submit(let clientRequest, let renderer):
+          try submit(clientRequest, renderer, for: request)
+        case .write(let operation, let renderer):
+          try submit(
+            server.services.encode(operation, request.writeOptions), renderer, for: request)
+        case .longPoll(let clientRequest, let renderer):
+          stream(try WatchResponse(clientRequest, .once(renderer), for: request, on: server))
+        case .watch(let clientRequest, let renderer):
+          stream(try WatchResponse(clientRequest, .lines(renderer), for: request, on: server))
         case .run(let source): stream(source(server))
         }
-      case .answers(let answer):
-        try request.checkReservations(for: nil)
+      case .local(let render):
+        try request.validateHeaderOptions(for: nil)
         // Any timeout is met here, but an invalid one is rejected as on every other route.
         _ = try request.timeout(server.limits)
-        newest.state = .answered(
-          .own(request) { request, server, response throws(ClientError) in
+        newestExchange.state = .responseReady(
+          .local(request) { request, server, response throws(ClientError) in
             if let denial = request.denial(on: server) { throw denial }
-            try answer(request, server, &response)
+            try render(request, server, &response)
           })
-        settle()
-      case .downloads(let wish):
-        let wish = try wish(request)
+        writeReadyResponses()
+      case .download(let chunkRequest):
+        let chunkRequest = try chunkRequest(request)
         server.services.audit?.record(
           AuditEvent(user: request.caller?.name, action: "download a snapshot", outcome: "started"))
-        stream(SnapshotDownload(wish, for: request, from: server))
+        stream(SnapshotDownload(chunkRequest, for: request, from: server))
       }
     } catch {
-      refuseNewest(Refusal(error))
-      settle()
+      rejectNewest(HTTPRejection(error))
+      writeReadyResponses()
     }
   }
 
-  private func ask(
-    _ asked: ClientRequest, _ form: ReplyForm, for request: Request
+  private func submit(
+    _ clientRequest: ClientRequest, _ renderer: ReplyRenderer, for request: Request
   ) throws(ClientError) {
     let timeout = try request.timeout(server.limits) ?? server.limits.defaultTimeout
-    newest.state = .waiting(form, since: .now())
-    server.gauges.inFlight += 1
+    newestExchange.state = .waiting(renderer, since: .now())
+    server.metrics.inFlight += 1
     server.services.submit(
-      asked, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex, to: self,
+      clientRequest, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex,
+      to: self,
       tag: firstTag + UInt64(exchanges.count - 1))
   }
 
-  private func stream(_ source: any AnswerSource) {
-    newest.state = .answered(.stream(source))
-    settle()
+  private func stream(_ source: any ResponseSource) {
+    newestExchange.state = .responseReady(.stream(source))
+    writeReadyResponses()
   }
 
-  // Before its body is looked at: a refusal must be cheap, and there are many.
-  private func turnAway() {
-    let refusal = Refusal(
+  // Rejects the request before its body is parsed, because rejections must be cheap under overload.
+  private func shedLoad() {
+    let rejection = HTTPRejection(
       .overloaded("\(server.limits.inFlight) requests are in flight; try again later"))
-    refuseNewest(refusal)
-    // No other answer of this connection may wait for it: see `receive`.
-    if exchanges.count == 1, !server.mayRefuse(self) {
-      newest.state = .refused(refusal)
+    rejectNewest(rejection)
+    // Delay the rejection only if no other response on this connection would have to wait for it.
+    if exchanges.count == 1, !server.mayReject(self) {
+      newestExchange.state = .rejectionDelayed(rejection)
     } else {
-      settle()
+      writeReadyResponses()
     }
   }
 
-  /// The refusal that waits, if it still does, has waited long enough.
-  func refuseNow() {
-    guard case .refused(let refusal)? = exchanges.first?.state else { return }
-    exchanges[exchanges.startIndex].state = .answered(.refusal(refusal))
-    settle()
+  /// Sends the connection's delayed overload rejection, if one is still pending.
+  func sendDelayedRejection() {
+    guard case .rejectionDelayed(let rejection)? = exchanges.first?.state else { return }
+    exchanges[exchanges.startIndex].state = .responseReady(.rejection(rejection))
+    writeReadyResponses()
   }
 
-  func refuseNewest(_ refusal: Refusal) {
-    server.gauges.heldBytes -= newest.heldBytes
-    newest.heldBytes = 0
-    newest.state = .answered(.refusal(refusal))
+  func rejectNewest(_ rejection: HTTPRejection) {
+    server.metrics.bufferedBytes -= newestExchange.bufferedBytes
+    newestExchange.bufferedBytes = 0
+    newestExchange.state = .responseReady(.rejection(rejection))
   }
 
-  /// The stream cannot be read any further.
-  func refuseRest(_ refusal: Refusal) {
-    if case .ended = intake { return }
+  /// Sends a final rejection and closes the connection, because its input cannot be parsed any
+  /// further.
+  func rejectAndClose(_ rejection: HTTPRejection) {
+    if case .ended = inputState { return }
     if let last = exchanges.last, case .receiving = last.state {
-      refuseNewest(refusal)
-    } else if case .discarding = intake {
-      // It was answered already, and may have gone.
+      rejectNewest(rejection)
+    } else if case .discarding = inputState {
+      // The request already has a response, and its exchange may have been removed.
     } else if !isClosing {
       exchanges.append(
-        Exchange(state: .answered(.refusal(refusal)), delivery: .init(persistence: .close)))
+        HTTPExchange(
+          state: .responseReady(.rejection(rejection)), delivery: .init(persistence: .close)))
     }
     endInput()
-    settle()
+    writeReadyResponses()
   }
 
-  /// Ignores all further input, and closes after the newest exchange's answer, in two steps.
+  /// Ignores all further input. After the newest exchange's response, the connection is half-closed
+  /// and then closed.
   private func endInput() {
-    begin(.ended(.torn))
+    setInputState(.ended(.midRequest))
     if exchanges.isEmpty {
-      output = .closing
-      mark()
+      outputState = .closing
+      scheduleFlush()
     } else {
-      newest.delivery.persistence = .close
+      newestExchange.delivery.persistence = .close
     }
   }
 
-  func begin(_ intake: Intake) {
-    self.intake = intake
-    since = server.tick
+  func setInputState(_ inputState: ConnectionInputState) {
+    self.inputState = inputState
+    stateStartTick = server.tick
   }
 }

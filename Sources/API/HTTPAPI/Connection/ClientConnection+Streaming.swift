@@ -3,46 +3,46 @@ internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
 
-/// Answers that leave piece by piece. One piece is on its way at a time, and the next is asked for
-/// when the client has taken the one before: memory is one piece a connection, however slow the
-/// client.
-extension ClientConnection: PieceTaker {
-  private var streaming: Streaming? {
+/// Streamed responses. The next chunk is requested only after the client has accepted the previous
+/// one, so a connection buffers one chunk however slow the client is.
+extension ClientConnection: ResponseChunkReceiver {
+  private var streaming: StreamingResponseState? {
     guard case .streaming(let streaming)? = exchanges.first?.state else { return nil }
     return streaming
   }
 
-  /// The oldest exchange is answered piece by piece from now on.
-  func begin(_ source: any AnswerSource) {
-    let place = exchanges.startIndex
-    // Its request has been read; the answer may take for ever.
-    server.gauges.heldBytes -= exchanges[place].heldBytes
-    exchanges[place].heldBytes = 0
-    exchanges[place].state = .streaming(Streaming(source))
+  /// Starts streaming the response of the oldest exchange.
+  func startStreaming(_ source: any ResponseSource) {
+    let index = exchanges.startIndex
+    // Release the request's bytes now, because the stream may run indefinitely.
+    server.metrics.bufferedBytes -= exchanges[index].bufferedBytes
+    exchanges[index].bufferedBytes = 0
+    exchanges[index].state = .streaming(StreamingResponseState(source))
     continueStreaming()
-    endIfUnheard()
+    endStreamIfAbandoned()
   }
 
-  /// Asks for the next piece, if the client has taken what there was.
+  /// Requests the next chunk if the previous one has been sent and the channel is writable.
   func continueStreaming() {
-    guard var streaming, !streaming.isAsked, !isClosing, out.readableBytes == 0,
+    guard var streaming, !streaming.isChunkRequested, !isClosing, out.readableBytes == 0,
       let context, context.channel.isWritable
     else { return }
-    streaming.isAsked = true
+    streaming.isChunkRequested = true
     exchanges[exchanges.startIndex].state = .streaming(streaming)
     streaming.source.next(for: self)
   }
 
-  func take(_ piece: AnswerPiece) {
-    guard context != nil, var streaming, streaming.isAsked, let oldest = exchanges.first else {
+  func receive(_ chunk: ResponseChunk) {
+    guard context != nil, var streaming, streaming.isChunkRequested, let oldest = exchanges.first
+    else {
       preconditionFailure("ClientConnection: a piece that nobody asked for")
     }
-    streaming.isAsked = false
-    switch (piece, streaming.framing) {
-    case (.instead(let answer), nil):
+    streaming.isChunkRequested = false
+    switch (chunk, streaming.framing) {
+    case (.complete(let response), nil):
       streaming.source.stop()
-      exchanges[exchanges.startIndex].state = .answered(answer)
-      return settle()
+      exchanges[exchanges.startIndex].state = .responseReady(response)
+      return writeReadyResponses()
     case (.begin(let head, let length, let bytes), nil):
       streaming.framing = write(head, length, oldest.delivery)
       if oldest.delivery.isHead { return finish(streaming, oldest.delivery) }
@@ -51,23 +51,24 @@ extension ClientConnection: PieceTaker {
     case (.end(let bytes), .some):
       write(bytes, &streaming)
       return finish(streaming, oldest.delivery)
-    case (.broken, _), (.instead, _), (.begin, _), (.more, _), (.end, _): return reset()
+    case (.aborted, _), (.complete, _), (.begin, _), (.more, _), (.end, _): return reset()
     }
     exchanges[exchanges.startIndex].state = .streaming(streaming)
-    if case .sized(left: 0) = streaming.framing { return finish(streaming, oldest.delivery) }
-    endIfUnheard()
-    mark()
+    if case .sized(remaining: 0) = streaming.framing { return finish(streaming, oldest.delivery) }
+    endStreamIfAbandoned()
+    scheduleFlush()
   }
 
-  /// An answer for somebody who goes on listening ends when nobody does, or when the server stops.
-  func endIfUnheard() {
-    guard let streaming, streaming.source.endsWithInput, let oldest = exchanges.first else {
+  /// Ends a long-running response, such as a watch, if the client has half-closed or the server is
+  /// draining.
+  func endStreamIfAbandoned() {
+    guard let streaming, streaming.source.endsOnHalfClose, let oldest = exchanges.first else {
       return
     }
     let reason: ClientError
     if server.isDraining {
       reason = .stopping
-    } else if case .ended(.byClient) = intake {
+    } else if case .ended(.byClient) = inputState {
       reason = .badRequest(
         "the client half-closed the connection; keep it open until the response ends")
     } else {
@@ -75,53 +76,57 @@ extension ClientConnection: PieceTaker {
     }
     if streaming.framing != nil { return finish(streaming, oldest.delivery) }
     streaming.source.stop()
-    exchanges[exchanges.startIndex].state = .answered(.refusal(Refusal(reason)))
-    settle()
+    exchanges[exchanges.startIndex].state = .responseReady(.rejection(HTTPRejection(reason)))
+    writeReadyResponses()
   }
 
   private func write(
-    _ head: ResponseHead, _ length: Int?, _ delivery: ResponseWriter.Delivery
-  ) -> Streaming.Framing {
+    _ head: ResponseHead, _ length: Int?, _ delivery: ResponseWriter.DeliveryOptions
+  ) -> StreamingResponseState.Framing {
     var delivery = delivery
-    let framing: Streaming.Framing =
-      if let length { .sized(left: length) } else if delivery.isOld { .closing } else { .chunked }
-    if case .closing = framing { delivery.persistence = .close }
+    let framing: StreamingResponseState.Framing =
+      if let length { .sized(remaining: length) } else if delivery.isHTTP10 { .untilClose } else {
+        .chunked
+      }
+    if case .untilClose = framing { delivery.persistence = .close }
     let status = server.writer.write(head, framing, delivery, into: &out)
-    server.gauges.responses[status] += 1
+    server.metrics.responses[status] += 1
     return framing
   }
 
-  private func write(_ bytes: Bytes, _ streaming: inout Streaming) {
+  private func write(_ bytes: Bytes, _ streaming: inout StreamingResponseState) {
     switch streaming.framing {
-    case .sized(let left)?:
-      let due = bytes.prefix(left)
+    case .sized(let remaining)?:
+      let due = bytes.prefix(remaining)
       out.writeBytes(due)
-      streaming.framing = .sized(left: left - due.count)
+      streaming.framing = .sized(remaining: remaining - due.count)
     case .chunked?:
-      // An empty chunk would be the last one.
+      // An empty chunk would terminate the chunked body.
       guard !bytes.isEmpty else { return }
       out.writeString(String(bytes.count, radix: 16) + "\r\n")
       out.writeBytes(bytes)
       out.writeStaticString("\r\n")
-    case .closing?: out.writeBytes(bytes)
+    case .untilClose?: out.writeBytes(bytes)
     case nil: preconditionFailure("ClientConnection: a body without its head")
     }
   }
 
-  private func finish(_ streaming: Streaming, _ delivery: ResponseWriter.Delivery) {
+  private func finish(
+    _ streaming: StreamingResponseState, _ delivery: ResponseWriter.DeliveryOptions
+  ) {
     streaming.source.stop()
     exchanges.removeFirst()
     firstTag += 1
     var isLast = delivery.persistence == .close || (server.isDraining && exchanges.isEmpty)
     switch streaming.framing {
     case .chunked?: if !delivery.isHead { out.writeStaticString("0\r\n\r\n") }
-    case .closing?: isLast = true
+    case .untilClose?: isLast = true
     case .sized?, nil: break
     }
-    if isLast { output = .closing }
-    if exchanges.isEmpty { since = server.tick }
-    mark()
-    settle()
+    if isLast { outputState = .closing }
+    if exchanges.isEmpty { stateStartTick = server.tick }
+    scheduleFlush()
+    writeReadyResponses()
   }
 }
 

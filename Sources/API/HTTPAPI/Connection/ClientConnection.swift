@@ -3,15 +3,15 @@ internal import ClientProtocol
 internal import ClientServices
 internal import NIOCore
 
-/// One client's connection: takes requests from its decoder, hands them to the node, writes the
-/// answers in the order of the requests, and keeps the client within its limits. Lives on the
-/// server's event loop.
+/// The channel handler for one client connection. Decodes requests, submits them to the node,
+/// writes the responses in request order, and enforces the limits. Confined to the server's event
+/// loop.
 ///
-/// Answers of one turn of the event loop gather in `out` and leave in one write at its end.
+/// Responses accumulate in `out` and are sent in one write at the end of each event-loop iteration.
 ///
-/// Invariants: `exchanges` holds the requests that were not answered on the wire, oldest first;
-/// exchange i has the tag `firstTag + i`; only the newest can be `receiving`; each `waiting` one is
-/// owed exactly one `deliver` by the port, also after the connection was closed.
+/// Invariants: `exchanges` holds the requests whose responses have not been written, oldest first;
+/// exchange i has the tag `firstTag + i`; only the newest can be `receiving`; the port calls
+/// `deliver` exactly once for each `waiting` exchange, even after the connection has closed.
 final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
@@ -19,143 +19,146 @@ final class ClientConnection: ChannelDuplexHandler, ReplyReceiver {
   typealias OutboundOut = ByteBuffer
 
   let server: HTTPServer
-  /// Held until the connection is gone. One that was closed before it was registered with the event
-  /// loop ends a turn later, when nothing else may hold its listener.
+  /// A strong reference: a connection that is closed before it is registered with the event loop is
+  /// torn down one iteration later, when nothing else may retain the listener.
   let listener: Listener
   var context: ChannelHandlerContext?
 
   var decoder: RequestDecoder
   /// The unfinished line that the decoder left; usually empty.
   var unread = ByteBuffer()
-  var intake = Intake.idle
-  var language = Language.unknown
-  /// The server's tick at which `intake`, or the wait for its next request, began.
-  var since: UInt64 = 0
-  var exchanges = CircularBuffer<Exchange>(initialCapacity: 4)
+  var inputState = ConnectionInputState.idle
+  var wireProtocol = DetectedProtocol.unknown
+  /// The server tick at which the current `inputState`, or the wait for the next request, began.
+  var stateStartTick: UInt64 = 0
+  var exchanges = CircularBuffer<HTTPExchange>(initialCapacity: 4)
   var firstTag: UInt64 = 0
 
   var out = ByteBuffer()
-  var output = Output.open
-  var pace = Pace.steady
-  /// Flushed at the end of this turn.
-  var isMarked = false
-  /// Bytes of answers so far.
+  var outputState = ConnectionOutputState.open
+  var backpressure = BackpressureState.writable
+  var isFlushScheduled = false
+  /// The total number of response bytes written to the channel.
   var sentBytes = 0
-  /// Bytes written while the client lags.
+  /// The number of bytes written while the channel was not writable.
   var unsentBytes = 0
-  private var isReadHeld = false
-  /// Whether the client has begun to speak TLS.
+  private var isReadPending = false
+  /// Whether the client has started a TLS handshake.
   var isEncrypted = false
-  /// The user whom the client's certificate names. It is proven, unlike anything that a request
-  /// says. Nil without a certificate; known once the first request has come.
+  /// The user name in the client's verified certificate, or nil without one. Available once the
+  /// first request has arrived.
   private(set) lazy var callerName: String? =
     isEncrypted ? context.flatMap { server.security?.callerName(on: $0.channel) } : nil
   var certificate: Credential? { callerName.map { .certificate($0) } }
-  /// It is being found out who sent the newest request; what follows it waits.
+  /// Whether the newest request is being authenticated. Later requests wait until that finishes.
   var isAuthenticating = false
-  /// The connection's ends as they were reported to the address; nil when they were not.
-  private var ends: (local: SocketAddress, remote: SocketAddress)?
+  /// The socket addresses reported to the virtual IP's connection observer, or nil if the
+  /// connection was not reported.
+  private var reportedEndpoints: (local: SocketAddress, remote: SocketAddress)?
 
   init(_ server: HTTPServer, _ listener: Listener) {
     self.server = server
     self.listener = listener
     decoder = RequestDecoder(server.limits)
-    since = server.tick
+    stateStartTick = server.tick
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
     listener.connections[ObjectIdentifier(self)] = self
-    server.gauges.connectionOpened()
+    server.metrics.connectionOpened()
   }
 
   func channelActive(context: ChannelHandlerContext) {
-    if listener.isVirtual, let watcher = server.virtualConnectionWatcher,
+    if listener.isVirtual, let observer = server.vipConnectionObserver,
       let local = context.channel.localAddress, let remote = context.channel.remoteAddress
     {
-      ends = (local, remote)
-      watcher.opened(local: local, remote: remote)
+      reportedEndpoints = (local, remote)
+      observer.opened(local: local, remote: remote)
     }
     context.fireChannelActive()
   }
 
-  func handlerRemoved(context: ChannelHandlerContext) { forget() }
+  func handlerRemoved(context: ChannelHandlerContext) { cleanUp() }
 
   func channelInactive(context: ChannelHandlerContext) {
-    forget()
+    cleanUp()
     context.fireChannelInactive()
   }
 
-  private func forget() {
+  private func cleanUp() {
     guard context != nil else { return }
     context = nil
-    if let ends { server.virtualConnectionWatcher?.closed(local: ends.local, remote: ends.remote) }
+    if let reportedEndpoints {
+      server.vipConnectionObserver?.closed(
+        local: reportedEndpoints.local, remote: reportedEndpoints.remote)
+    }
     out = ByteBuffer()
     unread = ByteBuffer()
-    taken()
+    releaseUnsentBytes()
     if case .streaming(let streaming)? = exchanges.first?.state { streaming.source.stop() }
-    // Requests that were submitted are counted until the port has answered them.
-    for place in exchanges.indices {
-      if case .waiting = exchanges[place].state { continue }
-      server.gauges.heldBytes -= exchanges[place].heldBytes
-      exchanges[place].heldBytes = 0
+    // Submitted requests stay counted until the port delivers their replies.
+    for index in exchanges.indices {
+      if case .waiting = exchanges[index].state { continue }
+      server.metrics.bufferedBytes -= exchanges[index].bufferedBytes
+      exchanges[index].bufferedBytes = 0
     }
     if let last = exchanges.last, case .receiving = last.state { exchanges.removeLast() }
-    intake = .ended(.byClient)
+    inputState = .ended(.byClient)
     listener.connections[ObjectIdentifier(self)] = nil
     server.connectionClosed()
   }
 
-  /// The last answer was written, or is about to be.
-  var isClosing: Bool { output != .open }
+  /// Whether the final response has been written or is about to be.
+  var isClosing: Bool { outputState != .open }
 
-  /// The exchange of the request that came last. There must be one.
-  var newest: Exchange {
+  /// The exchange of the most recent request. `exchanges` must not be empty.
+  var newestExchange: HTTPExchange {
     get { exchanges[offset: exchanges.count - 1] }
     set { exchanges[offset: exchanges.count - 1] = newValue }
   }
 
   // MARK: Flow control
 
-  /// The socket is not read while enough requests wait, while a refusal waits, or while the client
-  /// does not take its answers. Its buffer fills then, and TCP slows the client down.
+  /// False while the pipeline is full, a rejection is delayed, or the client is not reading its
+  /// responses. The socket buffer then fills, and TCP applies backpressure.
   private var mayRead: Bool {
-    if case .http2 = language { return true }
-    if case .refused? = exchanges.first?.state { return false }
-    guard case .steady = pace, !isAuthenticating else { return false }
+    if case .http2 = wireProtocol { return true }
+    if case .rejectionDelayed? = exchanges.first?.state { return false }
+    guard case .writable = backpressure, !isAuthenticating else { return false }
     return exchanges.count < server.limits.pipelined
   }
 
   func read(context: ChannelHandlerContext) {
-    if mayRead { context.read() } else { isReadHeld = true }
+    if mayRead { context.read() } else { isReadPending = true }
   }
 
-  /// The client lags no more, or is gone.
-  private func taken() {
-    server.gauges.unsentBytes -= unsentBytes
+  /// Called when the channel becomes writable again or closes.
+  private func releaseUnsentBytes() {
+    server.metrics.unsentBytes -= unsentBytes
     unsentBytes = 0
   }
 
-  /// Bytes of answers that wait for the client.
-  var heldByChannel: Int {
+  /// The number of response bytes in the channel's write buffer.
+  var channelBufferedBytes: Int {
     (try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
   }
 
   func resumeReading() {
-    guard isReadHeld, mayRead, let context else { return }
-    isReadHeld = false
+    guard isReadPending, mayRead, let context else { return }
+    isReadPending = false
     context.read()
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
     if context.channel.isWritable {
-      pace = .steady
-      if isClosing { since = server.tick }
-      taken()
+      backpressure = .writable
+      if isClosing { stateStartTick = server.tick }
+      releaseUnsentBytes()
       continueStreaming()
       resumeReading()
-    } else if case .steady = pace {
-      pace = .lagging(since: server.tick, taken: sentBytes - heldByChannel)
+    } else if case .writable = backpressure {
+      backpressure = .lagging(since: server.tick, consumedBytes: sentBytes - channelBufferedBytes)
     }
     context.fireChannelWritabilityChanged()
   }

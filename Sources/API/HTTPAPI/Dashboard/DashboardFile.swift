@@ -94,7 +94,7 @@ enum DashboardFile: String, CaseIterable {
     }
   }
 
-  var content: ResponseHead.Content {
+  var content: ResponseHead.ContentType {
     switch self {
     case .page: .page
     case .style: .style
@@ -104,5 +104,5 @@ enum DashboardFile: String, CaseIterable {
 }
 
 extension Response {
-  mutating func show(_ file: DashboardFile) { body(file.bytes[...], file.content) }
+  mutating func render(_ file: DashboardFile) { body(file.bytes[...], file.content) }
 }

@@ -1,15 +1,14 @@
 internal import BinaryCodec
 internal import NIOCore
 
-/// Divides what a client sends into requests: HTTP/1.1 as RFC 9112 has it, and as strictly as it
-/// allows.
+/// An HTTP/1.1 request parser that is as strict as RFC 9112 allows.
 ///
-/// Two readers that divide the same bytes differently are how requests are smuggled past a proxy.
-/// So nothing is repaired: a line ends with CR LF, a field begins with its name, a body has one
-/// length.
+/// Request smuggling exploits parsers that frame the same bytes differently, so nothing is
+/// repaired: a line must end with CRLF, a field must begin with its name, and a body must have
+/// exactly one length.
 ///
-/// It owns no bytes. `next` takes whole lines and what there is of a body out of the buffer, and
-/// leaves an unfinished line for the next call, which goes on searching where this one ended.
+/// The decoder has no buffer of its own. `next` consumes complete lines and available body bytes,
+/// and leaves an incomplete line for the next call, which resumes scanning where this one stopped.
 struct RequestDecoder {
   enum Event {
     case head(RequestHead)
@@ -19,7 +18,7 @@ struct RequestDecoder {
 
   private enum Stage {
     case requestLine, fields
-    /// So many bytes of a body are to come.
+    /// Reading a fixed-length body, with this many bytes remaining.
     case sized(Int)
     case chunkSize, chunk(Int), chunkEnd, trailer
     case done
@@ -28,42 +27,43 @@ struct RequestDecoder {
   private let limits: Limits
   private var stage = Stage.requestLine
   private var head: RequestHead?
-  /// Bytes of the unfinished line, in which no line's end was found.
-  private var searched = 0
-  /// Bytes and fields of the head, or of the trailer, so far.
-  private var spent = 0
+  /// The number of bytes of the incomplete line already scanned for a line ending.
+  private var scannedBytes = 0
+  /// The size of the head or trailer read so far.
+  private var headerBytes = 0
   private var fieldCount = 0
 
   init(_ limits: Limits) { self.limits = limits }
 
-  /// The next event; nil until more has come. After an error nothing more can be read.
-  mutating func next(_ inbox: inout ByteBuffer) throws(FramingFault) -> Event? {
+  /// Returns the next event, or nil if more input is needed. The decoder must not be used after an
+  /// error.
+  mutating func next(_ buffer: inout ByteBuffer) throws(FramingError) -> Event? {
     while true {
       switch stage {
-      case .requestLine: guard try takeRequestLine(&inbox) else { return nil }
+      case .requestLine: guard try readRequestLine(&buffer) else { return nil }
       case .fields:
-        guard let isLast = try takeField(&inbox) else { return nil }
+        guard let isLast = try readField(&buffer) else { return nil }
         if isLast, let head = head.take() {
           stage = Self.body(of: head)
           return .head(head)
         }
-      case .sized(let left):
-        guard let part = Self.part(of: left, &inbox) else { return nil }
-        stage = left == part.readableBytes ? .done : .sized(left - part.readableBytes)
+      case .sized(let remaining):
+        guard let part = Self.part(of: remaining, &buffer) else { return nil }
+        stage = remaining == part.readableBytes ? .done : .sized(remaining - part.readableBytes)
         return .part(part)
-      case .chunkSize: guard try takeChunkSize(&inbox) else { return nil }
-      case .chunk(let left):
-        guard let part = Self.part(of: left, &inbox) else { return nil }
-        stage = left == part.readableBytes ? .chunkEnd : .chunk(left - part.readableBytes)
+      case .chunkSize: guard try readChunkSize(&buffer) else { return nil }
+      case .chunk(let remaining):
+        guard let part = Self.part(of: remaining, &buffer) else { return nil }
+        stage = remaining == part.readableBytes ? .chunkEnd : .chunk(remaining - part.readableBytes)
         return .part(part)
       case .chunkEnd:
-        guard inbox.readableBytes >= 2 else { return nil }
-        guard inbox.readInteger(as: UInt16.self) == 0x0d0a else {
+        guard buffer.readableBytes >= 2 else { return nil }
+        guard buffer.readInteger(as: UInt16.self) == 0x0d0a else {
           throw .malformed("a chunk is longer than its declared size")
         }
         stage = .chunkSize
       case .trailer:
-        guard let isLast = try takeField(&inbox) else { return nil }
+        guard let isLast = try readField(&buffer) else { return nil }
         if isLast { stage = .done }
       case .done:
         stage = .requestLine
@@ -78,15 +78,15 @@ struct RequestDecoder {
     return .sized(length)
   }
 
-  private static func part(of left: Int, _ inbox: inout ByteBuffer) -> ByteBuffer? {
-    guard inbox.readableBytes > 0 else { return nil }
-    return inbox.readSlice(length: min(left, inbox.readableBytes))
+  private static func part(of remaining: Int, _ buffer: inout ByteBuffer) -> ByteBuffer? {
+    guard buffer.readableBytes > 0 else { return nil }
+    return buffer.readSlice(length: min(remaining, buffer.readableBytes))
   }
 
-  private mutating func takeRequestLine(_ inbox: inout ByteBuffer) throws(FramingFault) -> Bool {
-    guard let count = try lineEnd(in: inbox) else {
-      // Bytes of another protocol are refused at once, without waiting for the end of a line.
-      if let first = inbox.getInteger(at: inbox.readerIndex, as: UInt8.self),
+  private mutating func readRequestLine(_ buffer: inout ByteBuffer) throws(FramingError) -> Bool {
+    guard let count = try lineEnd(in: buffer) else {
+      // Reject non-HTTP input immediately instead of waiting for a line ending.
+      if let first = buffer.getInteger(at: buffer.readerIndex, as: UInt8.self),
         !first.isTokenByte, first != 0x0d
       {
         throw .malformed("a request must begin with its method")
@@ -94,58 +94,59 @@ struct RequestDecoder {
       return false
     }
     if count > 0 {
-      head = try RequestHead(line: inbox.readableBytesUInt8Span.extracting(0..<count))
+      head = try RequestHead(line: buffer.readableBytesUInt8Span.extracting(0..<count))
       fieldCount = 0
       stage = .fields
     }
-    // An empty line in front of a request is passed over (RFC 9112, section 2.2).
-    inbox.moveReaderIndex(forwardBy: count + 2)
+    // An empty line before a request is skipped (RFC 9112, section 2.2).
+    buffer.moveReaderIndex(forwardBy: count + 2)
     return true
   }
 
-  /// Takes one line of the head or the trailer; true when it was the empty one that ends it.
-  private mutating func takeField(_ inbox: inout ByteBuffer) throws(FramingFault) -> Bool? {
-    guard let count = try lineEnd(in: inbox) else { return nil }
+  /// Consumes one header or trailer line. Returns true for the terminating empty line, or nil if
+  /// more input is needed.
+  private mutating func readField(_ buffer: inout ByteBuffer) throws(FramingError) -> Bool? {
+    guard let count = try lineEnd(in: buffer) else { return nil }
     guard count > 0 else {
-      inbox.moveReaderIndex(forwardBy: 2)
-      spent = 0
+      buffer.moveReaderIndex(forwardBy: 2)
+      headerBytes = 0
       if case .fields = stage { try head?.checkFraming() }
       return true
     }
     fieldCount += 1
-    guard fieldCount <= limits.headerCount else { throw .overflow }
-    try read(inbox.readableBytesUInt8Span.extracting(0..<count))
-    inbox.moveReaderIndex(forwardBy: count + 2)
+    guard fieldCount <= limits.headerCount else { throw .headTooLarge }
+    try read(buffer.readableBytesUInt8Span.extracting(0..<count))
+    buffer.moveReaderIndex(forwardBy: count + 2)
     return false
   }
 
-  private mutating func read(_ line: Span<UInt8>) throws(FramingFault) {
+  private mutating func read(_ line: Span<UInt8>) throws(FramingError) {
     switch stage {
     case .fields: try head?.fields.read(line)
     case .trailer:
       // The fields of a trailer are not used, but they must be well formed.
-      var ignored = RequestFields()
+      var ignored = RequestHeaders()
       try ignored.read(line)
     case .requestLine, .sized, .chunkSize, .chunk, .chunkEnd, .done:
       preconditionFailure("RequestDecoder: no fields in \(stage)")
     }
   }
 
-  private mutating func takeChunkSize(_ inbox: inout ByteBuffer) throws(FramingFault) -> Bool {
-    guard let count = try lineEnd(in: inbox) else { return false }
-    spent = 0
+  private mutating func readChunkSize(_ buffer: inout ByteBuffer) throws(FramingError) -> Bool {
+    guard let count = try lineEnd(in: buffer) else { return false }
+    headerBytes = 0
     fieldCount = 0
-    let size = try Self.chunkSize(inbox.readableBytesUInt8Span.extracting(0..<count))
-    inbox.moveReaderIndex(forwardBy: count + 2)
+    let size = try Self.chunkSize(buffer.readableBytesUInt8Span.extracting(0..<count))
+    buffer.moveReaderIndex(forwardBy: count + 2)
     stage = size == 0 ? .trailer : .chunk(size)
     return true
   }
 
   /// Reads `chunk-size [ chunk-ext ]` (RFC 9112, section 7.1).
-  private static func chunkSize(_ line: Span<UInt8>) throws(FramingFault) -> Int {
+  private static func chunkSize(_ line: Span<UInt8>) throws(FramingError) -> Int {
     let end = line.firstIndex(of: UInt8(ascii: ";")) ?? line.count
     let digits = line.trimmed(0..<end)
-    // Fifteen digits are more than any body has, and less than an Int.
+    // Fifteen hex digits are enough for any body and cannot overflow an Int.
     guard digits.lowerBound == 0, 1...15 ~= digits.count else {
       throw .malformed("a chunk's size is missing or too long, or has leading whitespace")
     }
@@ -160,23 +161,24 @@ struct RequestDecoder {
     return size
   }
 
-  /// The length of the line at the head of the buffer without its CR LF; nil while it has no end.
-  private mutating func lineEnd(in inbox: ByteBuffer) throws(FramingFault) -> Int? {
-    let bytes = inbox.readableBytesUInt8Span
-    let end = bytes.firstIndex(of: 0x0a, from: searched)
+  /// Returns the length of the buffer's first line without its CRLF, or nil if the line is
+  /// incomplete.
+  private mutating func lineEnd(in buffer: ByteBuffer) throws(FramingError) -> Int? {
+    let bytes = buffer.readableBytesUInt8Span
+    let end = bytes.firstIndex(of: 0x0a, from: scannedBytes)
     let length = end.map { $0 + 1 } ?? bytes.count
-    guard length <= limits.headerFieldBytes, spent + length <= limits.headerBytes else {
-      throw .overflow
+    guard length <= limits.headerFieldBytes, headerBytes + length <= limits.headerBytes else {
+      throw .headTooLarge
     }
     guard let end else {
-      searched = length
+      scannedBytes = length
       return nil
     }
     guard end > 0, bytes[end - 1] == 0x0d else {
       throw .malformed("a line ends without a CR; HTTP lines must end with CRLF")
     }
-    searched = 0
-    spent += length
+    scannedBytes = 0
+    headerBytes += length
     return end - 1
   }
 }

@@ -1,25 +1,24 @@
 internal import BinaryCodec
 
-/// A request line and what its header fields said (RFC 9112, sections 3 and 5).
+/// A request line and its parsed header fields (RFC 9112, sections 3 and 5).
 struct RequestHead {
   enum Version {
-    /// HTTP/1.0
-    case old
-    /// HTTP/1.1, and whatever minor version follows it (RFC 9110, section 2.5).
-    case current
+    case http10
+    /// HTTP/1.1 or any later minor version (RFC 9110, section 2.5).
+    case http11
   }
 
-  let method: Method
-  /// As sent: printable ASCII, not empty, neither split nor decoded.
+  let method: RequestMethod
+  /// The raw request target: non-empty, and not yet split or decoded.
   let target: Bytes
   let version: Version
-  var fields = RequestFields()
+  var fields = RequestHeaders()
 
-  /// Whether the connection outlives the answer (RFC 9112, section 9.3).
+  /// Whether the connection stays open after the response (RFC 9112, section 9.3).
   var isKeepAlive: Bool {
     switch version {
-    case .current: !fields.asksClose
-    case .old: fields.asksKeepAlive && !fields.asksClose
+    case .http11: !fields.wantsClose
+    case .http10: fields.wantsKeepAlive && !fields.wantsClose
     }
   }
 }

@@ -10,13 +10,13 @@ enum JSONTree: Sendable {
   /// A number, `true`, `false` or `null`, as written.
   case literal(String)
 
-  init(parsing text: [UInt8]) throws(JSONFault) {
+  init(parsing text: [UInt8]) throws(JSONError) {
     var scanner = JSONScanner(text)
     try self.init(from: &scanner)
     try scanner.finish()
   }
 
-  private init(from scanner: inout JSONScanner) throws(JSONFault) {
+  private init(from scanner: inout JSONScanner) throws(JSONError) {
     switch try scanner.peek() {
     case .object:
       var members: [Member] = []
@@ -67,7 +67,7 @@ enum JSONTree: Sendable {
       (open, close) = ("{", "}")
       items = members.map { Self.quoted($0.name) + ": " + $0.value.formatted(indent: inner) }
     }
-    // An item of several lines is too long for this test as well.
+    // A multi-line item always exceeds this width, so it needs no separate check.
     if items.reduce(inner.utf8.count, { $0 + $1.utf8.count + 2 }) <= Limits.openAPIColumns {
       return open + items.joined(separator: ", ") + close
     }

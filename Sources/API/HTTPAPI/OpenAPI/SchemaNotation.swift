@@ -23,11 +23,11 @@ struct SchemaNotation {
     ("ErrorCode", cases(of: ClientError.Code.self)),
     ("Outcome", cases(of: ClientError.Outcome.self)),
     ("RaftRole", cases(of: NodeStatus.Role.self)),
-    ("Standing", cases(of: Standing.self)),
-    ("VIPMode", cases(of: AddressReport.Mode.self)),
-    ("VIPTier", cases(of: AddressTier.self)),
+    ("Standing", cases(of: MemberStatus.self)),
+    ("VIPMode", cases(of: VIPReport.Mode.self)),
+    ("VIPTier", cases(of: FencingTier.self)),
     ("AddressPolicy", cases(of: ServiceAddress.Policy.self)),
-    ("AddressReason", cases(of: ServiceReason.self)),
+    ("AddressReason", cases(of: AssignmentReason.self)),
     ("AddressHealth", cases(of: ServiceHealth.State.self)),
   ]
 

@@ -8,9 +8,9 @@ extension Credential {
     let space = value.firstIndex(of: UInt8(ascii: " ")) ?? 0
     let rest = value.extracting(value.trimmed(space..<value.count)).array[...]
     let scheme = value.extracting(0..<space)
-    if space == 0 || scheme.isField("bearer") {
+    if space == 0 || scheme.equalsIgnoringCase("bearer") {
       self = .token(rest)
-    } else if scheme.isField("basic") {
+    } else if scheme.equalsIgnoringCase("basic") {
       self = .basic(rest)
     } else {
       return nil

@@ -4,15 +4,15 @@ internal import ClientServices
 internal import Determinism
 internal import JSONText
 
-/// Readers of single values that several routes share.
+/// Parsers for values that several routes share.
 extension Request {
-  /// How long the client waits for the response; nil when it does not say.
+  /// Returns the request's `timeout_ms`, or nil if absent.
   func timeout(_ limits: Limits) throws(ClientError) -> TimeSpan? {
-    try parameters.number(.timeout, atMost: limits.timeoutMillisecondsMost)
+    try parameters.number(.timeout, atMost: limits.maxTimeoutMilliseconds)
       .map { .milliseconds(UInt64($0)) }
   }
 
-  /// For a response that takes more than one call. Whoever gets it must end it.
+  /// Creates a context for a request that needs several calls to the node. The caller must end it.
   func newContext(on server: HTTPServer, timeout: TimeSpan? = nil) -> RequestContext {
     let context = RequestContext(
       server.services, caller: caller, timeout: timeout ?? server.limits.defaultTimeout)
@@ -20,8 +20,8 @@ extension Request {
     return context
   }
 
-  /// Checks the caller again, for a response that does not come from the replica. It may have
-  /// waited for any time behind an earlier request of its connection.
+  /// Rechecks the caller's role for a response that does not come from the replica. The request may
+  /// have waited arbitrarily long for an earlier one on the same connection.
   func denial(on server: HTTPServer) -> ClientError? {
     if credential == .rootCertificate,
       Routes.openToRootCertificate.contains(where: { $0 === route })
@@ -29,16 +29,16 @@ extension Request {
       return nil
     }
     // The unapplied log may delete the caller, or enable authentication in the first place.
-    if server.services.isRewound, route.access != .anonymous, credential != .rootCertificate,
-      !Routes.openWhileRewound.contains(route.name)
+    if server.services.isReplayingLog, route.access != .anonymous, credential != .rootCertificate,
+      !Routes.openDuringLogReplay.contains(route.name)
     {
-      return .rewound
+      return .replayingLog
     }
     return server.services.denial(of: caller, as: route.access, for: route.name)
   }
 
   var writeOptions: WriteOptions {
-    WriteOptions(idempotencyKey: fields.reservations?.name, lock: fields.reservations?.lock)
+    WriteOptions(idempotencyKey: fields.options?.idempotencyKey, lock: fields.options?.lock)
   }
 
   /// The range of `prefix=` or of `start=` and `end=`; nil when none is given.
@@ -55,8 +55,9 @@ extension Request {
     return LeaseID(number)
   }
 
-  /// A span of time as people write it: `30s`, `500ms`, `5m`, `1h`, or milliseconds alone.
-  func span(_ parameter: Parameter) throws(ClientError) -> UInt64? {
+  /// Parses a duration such as `30s`, `500ms`, `5m` or `1h` into milliseconds. A bare number means
+  /// milliseconds.
+  func duration(_ parameter: QueryParameter) throws(ClientError) -> UInt64? {
     guard let text = parameters[parameter] else { return nil }
     guard let milliseconds = Duration.milliseconds(text) else {
       throw .badRequest("\(parameter.name) must be a duration such as 30s, 500ms, 5m or 1h")
@@ -79,10 +80,10 @@ extension Request {
     return try RangeQuery.Order(name: String(decoding: name, as: UTF8.self))
   }
 
-  /// The number that the body `{"name":N}` holds; nil when it, or the whole body, is missing.
+  /// Returns N from the body `{"name":N}`, or nil if the field or the whole body is missing.
   func number(_ name: String) throws(ClientError) -> UInt64? {
     guard !body.isEmpty else { return nil }
-    do throws(JSONFault) {
+    do throws(JSONError) {
       var scanner = JSONScanner(body)
       var number: UInt64?
       try scanner.beginObject()
@@ -99,7 +100,8 @@ extension Request {
 }
 
 extension KeyRange {
-  /// - Throws: `badRequest` when the names contradict each other or the range is upside down.
+  /// - Throws: `badRequest` if `prefix` is combined with a bound, or `start` does not sort before
+  ///   `end`.
   init?(prefix: Bytes?, start: Bytes?, end: Bytes?) throws(ClientError) {
     switch (prefix, start, end) {
     case (nil, nil, nil): return nil

@@ -2,69 +2,74 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
 
-/// A request whose head has been read and found possible.
+/// An HTTP request whose head has been parsed, routed and validated.
 ///
-/// A class: it is handed on many times, and each copy would count a dozen references.
+/// A class, because it is passed around often and each copy of a struct would retain a dozen
+/// references.
 final class Request {
   let route: Route
-  let fields: RequestFields
-  let parameters: Parameters
-  /// What the path names, decoded: a key, or a member's id; empty when it names nothing.
+  let fields: RequestHeaders
+  let parameters: QueryParameters
+  /// The decoded path parameter, such as a key or member ID. Empty if the route has none.
   let key: Bytes
-  /// Whole when the route sees it.
+  /// Complete by the time the route's handler runs.
   var body: Bytes = []
-  /// Who asks; nil: nobody needs to say.
+  /// The authenticated user, or nil if no authentication is required.
   var caller: Caller?
-  /// From a header, or else from the connection.
+  /// The credential from the `Authorization` header, or else the client certificate.
   var credential: Credential?
 
   init(
-    _ method: Method, _ target: RequestTarget, _ fields: RequestFields, _ limits: Limits
-  ) throws(Refusal) {
+    _ method: RequestMethod, _ target: RequestTarget, _ fields: RequestHeaders, _ limits: Limits
+  ) throws(HTTPRejection) {
     let (route, name) = try Routes.find(method, target.path)
     self.route = route
     self.fields = fields
-    key = try Refusal.of { () throws(ClientError) in try PercentEncoding.decode(name) }
-    if key.count > limits.keyBytes { throw Refusal(.exceeds("key_bytes", limits.keyBytes)) }
-    if key.isEmpty, route.path.namesKey { throw Refusal(.emptyKey) }
-    if !route.path.namesKey, key.count > Limits.nameBytes {
-      throw Refusal(.exceeds("the length of a name", Limits.nameBytes))
+    key = try HTTPRejection.wrapping { () throws(ClientError) in try PercentEncoding.decode(name) }
+    if key.count > limits.keyBytes { throw HTTPRejection(.exceeds("key_bytes", limits.keyBytes)) }
+    if key.isEmpty, route.path.hasKeyParameter { throw HTTPRejection(.emptyKey) }
+    if !route.path.hasKeyParameter, key.count > Limits.nameBytes {
+      throw HTTPRejection(.exceeds("the length of a name", Limits.nameBytes))
     }
-    parameters = try Refusal.of { () throws(ClientError) in
+    parameters = try HTTPRejection.wrapping { () throws(ClientError) in
       let query = target.query
-      return query.isEmpty ? Parameters() : try Parameters(query: query, allowed: route.parameters)
+      return query.isEmpty
+        ? QueryParameters() : try QueryParameters(query: query, allowed: route.parameters)
     }
-    if !route.takesConditions { try refuseCondition() }
-    if let length = fields.contentLength { try bound(length, limits) }
+    if !route.supportsPreconditions { try rejectCondition() }
+    if let length = fields.contentLength { try checkBodyLength(length, limits) }
   }
 
-  /// A condition that is not heeded must not be ignored; but to send the whole answer is a right
-  /// one to who asks for a fresher copy.
-  private func refuseCondition() throws(Refusal) {
+  /// Rejects a precondition on a route that does not evaluate it. A conditional GET is allowed,
+  /// because the full response is always valid for it.
+  private func rejectCondition() throws(HTTPRejection) {
     switch fields.condition {
     case nil: return
     case .isNotAt where route.method == .get: return
     case .exists, .absent, .isAt, .isNotAt:
-      throw Refusal(.badRequest("If-Match and If-None-Match need a path that names one key"))
+      throw HTTPRejection(.badRequest("If-Match and If-None-Match need a path that names one key"))
     }
   }
 
-  /// Refuses a body of `length` bytes, announced or received so far, that is longer than the route
-  /// takes.
-  func bound(_ length: Int, _ limits: Limits) throws(Refusal) {
+  /// Rejects a body whose declared or received length exceeds the route's limit.
+  func checkBodyLength(_ length: Int, _ limits: Limits) throws(HTTPRejection) {
     switch route.body {
-    case .document:
-      if length > limits.bodyBytes { throw Refusal(.exceeds("body_bytes", limits.bodyBytes)) }
+    case .json:
+      if length > limits.bodyBytes { throw HTTPRejection(.exceeds("body_bytes", limits.bodyBytes)) }
     case .value:
-      if length > limits.valueBytes { throw Refusal(.exceeds("value_bytes", limits.valueBytes)) }
+      if length > limits.valueBytes {
+        throw HTTPRejection(.exceeds("value_bytes", limits.valueBytes))
+      }
     }
   }
 }
 
-extension Refusal {
-  /// Runs `body`, whose error becomes a refusal with the status that is usual for it.
-  static func of<Value>(_ body: () throws(ClientError) -> Value) throws(Refusal) -> Value {
-    do throws(ClientError) { return try body() } catch { throw Refusal(error) }
+extension HTTPRejection {
+  /// Runs `body`, converting its error into a rejection with the default HTTP status.
+  static func wrapping<Value>(_ body: () throws(ClientError) -> Value) throws(HTTPRejection)
+    -> Value
+  {
+    do throws(ClientError) { return try body() } catch { throw HTTPRejection(error) }
   }
 }
 

@@ -7,8 +7,8 @@ struct RequestTarget {
   /// Begins with `/`, or is the `*` of OPTIONS.
   let path: Bytes
   let query: Bytes
-  /// Whom the target itself names, as it does for a proxy; it counts in place of the Host field.
-  let authority: Authority?
+  /// The authority of an absolute-form target, as sent to proxies. It overrides the Host header.
+  let authority: URIAuthority?
 
   init(_ uri: Bytes) throws(ClientError) {
     guard uri.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
@@ -17,9 +17,9 @@ struct RequestTarget {
     var text = uri
     if let start = Self.authorityStart(of: uri) {
       let end = uri[start...].firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") }
-      authority = Authority(uri[start..<(end ?? uri.endIndex)].span)
+      authority = URIAuthority(uri[start..<(end ?? uri.endIndex)].span)
       text = uri[(end ?? uri.endIndex)...]
-      // An address without a path means the root.
+      // A URL without a path refers to the root.
       if text.first != UInt8(ascii: "/") { text = [UInt8(ascii: "/")] + text }
     } else {
       authority = nil
@@ -32,12 +32,13 @@ struct RequestTarget {
     query = end.map { text[$0...].dropFirst() } ?? []
   }
 
-  /// Behind `http://` or `https://`.
+  /// Returns the index after `http://` or `https://`, or nil if there is no such prefix.
   private static func authorityStart(of uri: Bytes) -> Int? {
     guard uri.first != UInt8(ascii: "/"), let colon = uri.firstIndex(of: UInt8(ascii: ":")),
       uri[colon...].starts(with: "://".utf8)
     else { return nil }
     let scheme = uri[..<colon]
-    return scheme.span.isField("http") || scheme.span.isField("https") ? colon + 3 : nil
+    return scheme.span.equalsIgnoringCase("http") || scheme.span.equalsIgnoringCase("https")
+      ? colon + 3 : nil
   }
 }

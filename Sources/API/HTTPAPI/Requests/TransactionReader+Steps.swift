@@ -3,11 +3,11 @@ internal import ClientProtocol
 internal import JSONText
 
 extension TransactionReader {
-  mutating func put() throws(TransactionFault) -> Put {
+  mutating func put() throws(TransactionParseError) -> Put {
     var key: Bytes?
     var put = Put(key: [], value: [])
     var (created, version): (UInt64?, UInt64?)
-    try object { reader, name throws(TransactionFault) in
+    try object { reader, name throws(TransactionParseError) in
       switch name {
       case "key": key = try reader.bytes()
       case "key_b64": key = try reader.base64()
@@ -23,60 +23,61 @@ extension TransactionReader {
       }
       return true
     }
-    guard let key, !key.isEmpty else { throw .bad("a put needs a key of at least one byte") }
+    guard let key, !key.isEmpty else { throw .badRequest("a put needs a key of at least one byte") }
     guard key.count <= limits.keyBytes else {
-      throw .refused(.exceeds("key_bytes", limits.keyBytes))
+      throw .rejected(.exceeds("key_bytes", limits.keyBytes))
     }
     guard put.value.count <= limits.valueBytes else {
-      throw .refused(.exceeds("value_bytes", limits.valueBytes))
+      throw .rejected(.exceeds("value_bytes", limits.valueBytes))
     }
     put.key = key
     guard created != nil || version != nil else { return put }
     guard let created, let version, created > 1, version > 0 else {
-      throw .bad(
+      throw .badRequest(
         "a put must specify both create_revision (at least 2) and version (at least 1), or neither")
     }
     put.origin = KeyOrigin(createRevision: Revision(created), version: version)
     return put
   }
 
-  mutating func delete() throws(TransactionFault) -> Delete {
-    var members = RangeMembers()
+  mutating func delete() throws(TransactionParseError) -> Delete {
+    var fields = KeyRangeFields()
     var (wantsPrevious, isAll) = (false, false)
-    try object { reader, name throws(TransactionFault) in
+    try object { reader, name throws(TransactionParseError) in
       switch name {
       case "prev": wantsPrevious = try reader.flag()
       case "all": isAll = try reader.flag()
-      default: return try members.take(name, &reader)
+      default: return try fields.readField(name, &reader)
       }
       return true
     }
-    let range = isAll && members.isEmpty ? .all : try members.range(limits)
+    let range = isAll && fields.isEmpty ? .all : try fields.range(limits)
     switch (range == .all, isAll) {
     case (true, true), (false, false): break
     case (true, false):
-      throw .bad("this would delete every key: add \"all\":true to confirm, or specify a prefix")
-    case (false, true): throw .bad("specify \"all\":true, or a key range, not both")
+      throw .badRequest(
+        "this would delete every key: add \"all\":true to confirm, or specify a prefix")
+    case (false, true): throw .badRequest("specify \"all\":true, or a key range, not both")
     }
     return Delete(range: range, wantsPrevious: wantsPrevious)
   }
 
-  mutating func range() throws(TransactionFault) -> RangeQuery {
-    var range = RangeMembers()
+  mutating func range() throws(TransactionParseError) -> RangeQuery {
+    var range = KeyRangeFields()
     var query = RangeQuery(range: .all, limit: limits.pageItems, maxBytes: limits.pageBytes)
-    try object { reader, name throws(TransactionFault) in
-      if try range.take(name, &reader) { return true }
+    try object { reader, name throws(TransactionParseError) in
+      if try range.readField(name, &reader) { return true }
       switch name {
       case "revision": query.revision = Revision(try reader.number())
-      case "limit": query.limit = try reader.number(name, atMost: reader.limits.pageItemsMost)
+      case "limit": query.limit = try reader.number(name, atMost: reader.limits.maxPageItems)
       case "max_bytes":
-        query.maxBytes = try reader.number(name, atMost: reader.limits.pageBytesMost)
+        query.maxBytes = try reader.number(name, atMost: reader.limits.maxPageBytes)
       case "keys_only": if try reader.flag() { query.content = .keysOnly }
       case "count_only": if try reader.flag() { query.content = .countOnly }
       case "order":
         let text = try reader.text()
         do throws(ClientError) { query.order = try RangeQuery.Order(name: text) } catch {
-          throw .refused(error)
+          throw .rejected(error)
         }
       default: return false
       }
@@ -87,8 +88,8 @@ extension TransactionReader {
   }
 }
 
-/// The members that name keys: one key, a prefix, or a start and an end.
-struct RangeMembers {
+/// The JSON fields that select keys: one key, a prefix, or a start and an end.
+struct KeyRangeFields {
   private var key: Bytes?
   private var prefix: Bytes?
   private var start: Bytes?
@@ -96,10 +97,10 @@ struct RangeMembers {
 
   var isEmpty: Bool { key == nil && prefix == nil && start == nil && end == nil }
 
-  /// Whether `name` is such a member; if so its value is read.
-  mutating func take(
+  /// If `name` is one of the key range fields, reads its value and returns true.
+  mutating func readField(
     _ name: String, _ reader: inout TransactionReader
-  ) throws(TransactionFault) -> Bool {
+  ) throws(TransactionParseError) -> Bool {
     switch name {
     case "key": key = try reader.bytes()
     case "key_b64": key = try reader.base64()
@@ -114,24 +115,25 @@ struct RangeMembers {
     return true
   }
 
-  func range(_ limits: Limits) throws(TransactionFault) -> KeyRange {
-    // See `SizeLimits.boundBytes`.
+  func range(_ limits: Limits) throws(TransactionParseError) -> KeyRange {
+    // A range bound may be one byte longer than a key, because clients page by appending a zero
+    // byte.
     for (bytes, extra) in [(key, 0), (prefix, 0), (start, 1), (end, 1)] {
       guard (bytes?.count ?? 0) <= limits.keyBytes + extra else {
-        throw .refused(.exceeds("key_bytes", limits.keyBytes))
+        throw .rejected(.exceeds("key_bytes", limits.keyBytes))
       }
     }
     if let key {
       guard !key.isEmpty, prefix == nil, start == nil, end == nil else {
-        throw .bad("key must not be empty, or be combined with prefix, start or end")
+        throw .badRequest("key must not be empty, or be combined with prefix, start or end")
       }
       return .key(key)
     }
     do throws(ClientError) {
       if let range = try KeyRange(prefix: prefix, start: start, end: end) { return range }
     } catch {
-      throw .refused(error)
+      throw .rejected(error)
     }
-    throw .bad("specify key, prefix, or start and end")
+    throw .badRequest("specify key, prefix, or start and end")
   }
 }

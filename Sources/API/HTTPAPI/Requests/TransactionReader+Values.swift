@@ -3,55 +3,56 @@ internal import ClientProtocol
 internal import JSONText
 
 extension TransactionReader {
-  /// Calls `body` with the name of each member, whose value it reads; false: there is no such
-  /// member.
+  /// Reads an object, calling `body` with each field name. `body` reads the value, or returns false
+  /// for an unknown field.
   mutating func object(
-    _ body: (inout TransactionReader, String) throws(TransactionFault) -> Bool
-  ) throws(TransactionFault) {
-    try scan { scanner throws(JSONFault) in try scanner.beginObject() }
-    while let name = try scan({ scanner throws(JSONFault) in try scanner.nextMember() }) {
-      guard try body(&self, name) else { throw .bad("unknown field '\(name)'") }
+    _ body: (inout TransactionReader, String) throws(TransactionParseError) -> Bool
+  ) throws(TransactionParseError) {
+    try scan { scanner throws(JSONError) in try scanner.beginObject() }
+    while let name = try scan({ scanner throws(JSONError) in try scanner.nextMember() }) {
+      guard try body(&self, name) else { throw .badRequest("unknown field '\(name)'") }
     }
   }
 
   mutating func array(
-    _ body: (inout TransactionReader) throws(TransactionFault) -> Void
-  ) throws(TransactionFault) {
-    try scan { scanner throws(JSONFault) in try scanner.beginArray() }
-    while try scan({ scanner throws(JSONFault) in try scanner.nextElement() }) { try body(&self) }
+    _ body: (inout TransactionReader) throws(TransactionParseError) -> Void
+  ) throws(TransactionParseError) {
+    try scan { scanner throws(JSONError) in try scanner.beginArray() }
+    while try scan({ scanner throws(JSONError) in try scanner.nextElement() }) { try body(&self) }
   }
 
-  mutating func number() throws(TransactionFault) -> UInt64 {
-    try scan { scanner throws(JSONFault) in try scanner.readUInt64() }
+  mutating func number() throws(TransactionParseError) -> UInt64 {
+    try scan { scanner throws(JSONError) in try scanner.readUInt64() }
   }
 
-  mutating func number(_ name: String, atMost most: UInt32) throws(TransactionFault) -> UInt32 {
+  mutating func number(_ name: String, atMost limit: UInt32) throws(TransactionParseError) -> UInt32
+  {
     let number = try number()
-    guard number >= 1, number <= most else {
-      throw .bad("\(name) must be between 1 and \(most)")
+    guard number >= 1, number <= limit else {
+      throw .badRequest("\(name) must be between 1 and \(limit)")
     }
     return UInt32(number)
   }
 
-  mutating func flag() throws(TransactionFault) -> Bool {
-    try scan { scanner throws(JSONFault) in try scanner.readBool() }
+  mutating func flag() throws(TransactionParseError) -> Bool {
+    try scan { scanner throws(JSONError) in try scanner.readBool() }
   }
 
-  mutating func text() throws(TransactionFault) -> String {
-    try scan { scanner throws(JSONFault) in try scanner.readString() }
+  mutating func text() throws(TransactionParseError) -> String {
+    try scan { scanner throws(JSONError) in try scanner.readString() }
   }
 
-  mutating func bytes() throws(TransactionFault) -> Bytes {
-    try scan { scanner throws(JSONFault) in try scanner.readBytes() }
+  mutating func bytes() throws(TransactionParseError) -> Bytes {
+    try scan { scanner throws(JSONError) in try scanner.readBytes() }
   }
 
-  mutating func base64() throws(TransactionFault) -> Bytes {
-    try scan { scanner throws(JSONFault) in try scanner.readBase64() }
+  mutating func base64() throws(TransactionParseError) -> Bytes {
+    try scan { scanner throws(JSONError) in try scanner.readBase64() }
   }
 
   private mutating func scan<Value>(
-    _ body: (inout JSONScanner) throws(JSONFault) -> Value
-  ) throws(TransactionFault) -> Value {
-    do throws(JSONFault) { return try body(&scanner) } catch { throw .json(error) }
+    _ body: (inout JSONScanner) throws(JSONError) -> Value
+  ) throws(TransactionParseError) -> Value {
+    do throws(JSONError) { return try body(&scanner) } catch { throw .json(error) }
   }
 }

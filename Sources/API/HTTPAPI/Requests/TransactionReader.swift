@@ -3,18 +3,18 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// Reads the body of `POST /v1/txn`:
+/// Parses the body of `POST /v1/txn`:
 ///
 ///     {"compare":[{"key":"a","relation":"equal","mod_revision":7}],
 ///      "success":[{"put":{"key":"a","value":"x"}},{"delete":{"prefix":"tmp/"}}],
 ///      "failure":[{"range":{"key":"a"}},{"txn":{…}}]}
 ///
-/// Unknown members are refused: a misspelt condition must not be ignored.
+/// Unknown fields are rejected, so that a misspelled condition is never ignored.
 struct TransactionReader {
   var scanner: JSONScanner
   let limits: Limits
   private var operations = 0
-  /// As deep as the command's binary form goes.
+  /// The maximum nesting depth, which matches that of the binary command encoding.
   private static let nesting = 8
 
   init(_ body: Bytes, _ limits: Limits) {
@@ -23,35 +23,35 @@ struct TransactionReader {
   }
 
   mutating func read() throws(ClientError) -> Transaction {
-    do throws(TransactionFault) {
+    do throws(TransactionParseError) {
       let transaction = try transaction(depth: 1)
-      do throws(JSONFault) { try scanner.finish() } catch { throw .json(error) }
+      do throws(JSONError) { try scanner.finish() } catch { throw .json(error) }
       return transaction
     } catch {
       switch error {
-      case .json(let fault): throw .badRequest("invalid transaction: \(fault)")
-      case .refused(let error): throw error
+      case .json(let jsonError): throw .badRequest("invalid transaction: \(jsonError)")
+      case .rejected(let error): throw error
       }
     }
   }
 
-  private mutating func transaction(depth: Int) throws(TransactionFault) -> Transaction {
+  private mutating func transaction(depth: Int) throws(TransactionParseError) -> Transaction {
     guard depth <= Self.nesting else {
-      throw .refused(.exceeds("transaction_nesting", Self.nesting))
+      throw .rejected(.exceeds("transaction_nesting", Self.nesting))
     }
     var transaction = Transaction(compare: [], success: [], failure: [])
-    try object { reader, name throws(TransactionFault) in
+    try object { reader, name throws(TransactionParseError) in
       switch name {
       case "compare":
-        try reader.array { reader throws(TransactionFault) in
+        try reader.array { reader throws(TransactionParseError) in
           transaction.compare.append(try reader.comparison())
         }
       case "success":
-        try reader.array { reader throws(TransactionFault) in
+        try reader.array { reader throws(TransactionParseError) in
           transaction.success.append(try reader.step(depth: depth))
         }
       case "failure":
-        try reader.array { reader throws(TransactionFault) in
+        try reader.array { reader throws(TransactionParseError) in
           transaction.failure.append(try reader.step(depth: depth))
         }
       default: return false
@@ -61,29 +61,29 @@ struct TransactionReader {
     return transaction
   }
 
-  private mutating func comparison() throws(TransactionFault) -> Comparison {
-    try count()
-    var range = RangeMembers()
+  private mutating func comparison() throws(TransactionParseError) -> Comparison {
+    try countOperation()
+    var range = KeyRangeFields()
     var relation = Comparison.Relation.equal
     var target: Comparison.Target?
-    try object { reader, name throws(TransactionFault) in
-      if try range.take(name, &reader) { return true }
+    try object { reader, name throws(TransactionParseError) in
+      if try range.readField(name, &reader) { return true }
       if name == "relation" {
         relation = try Comparison.Relation(name: try reader.text())
         return true
       }
       guard let found = try reader.target(name) else { return false }
-      guard target == nil else { throw .bad("a comparison must have exactly one target") }
+      guard target == nil else { throw .badRequest("a comparison must have exactly one target") }
       target = found
       return true
     }
     guard let target else {
-      throw .bad("a comparison needs version, create_revision, mod_revision, value or lease")
+      throw .badRequest("a comparison needs version, create_revision, mod_revision, value or lease")
     }
     return Comparison(range: try range.range(limits), relation: relation, target: target)
   }
 
-  private mutating func target(_ name: String) throws(TransactionFault) -> Comparison.Target? {
+  private mutating func target(_ name: String) throws(TransactionParseError) -> Comparison.Target? {
     switch name {
     case "version": .version(try number())
     case "create_revision": .createRevision(Revision(try number()))
@@ -95,11 +95,11 @@ struct TransactionReader {
     }
   }
 
-  private mutating func step(depth: Int) throws(TransactionFault) -> Transaction.Step {
+  private mutating func step(depth: Int) throws(TransactionParseError) -> Transaction.Step {
     var step: Transaction.Step?
-    try object { reader, name throws(TransactionFault) in
+    try object { reader, name throws(TransactionParseError) in
       guard step == nil else {
-        throw .bad("an operation must have only one of put, delete, range and txn")
+        throw .badRequest("an operation must have only one of put, delete, range and txn")
       }
       switch name {
       case "put": step = .put(try reader.put())
@@ -110,36 +110,38 @@ struct TransactionReader {
       }
       return true
     }
-    try count()
-    guard let step else { throw .bad("an operation must be put, delete, range or txn") }
+    try countOperation()
+    guard let step else { throw .badRequest("an operation must be put, delete, range or txn") }
     return step
   }
 
   /// Counts one comparison or step.
-  private mutating func count() throws(TransactionFault) {
+  private mutating func countOperation() throws(TransactionParseError) {
     operations += 1
     guard operations <= limits.transactionOperations else {
-      throw .refused(.exceeds("transaction_operations", limits.transactionOperations))
+      throw .rejected(.exceeds("transaction_operations", limits.transactionOperations))
     }
   }
 }
 
-/// What can be wrong with a transaction's text, or with what it says.
-enum TransactionFault: Error {
-  case json(JSONFault)
-  case refused(ClientError)
+/// A syntax or validation error in a transaction request.
+enum TransactionParseError: Error {
+  case json(JSONError)
+  case rejected(ClientError)
 
-  static func bad(_ message: String) -> TransactionFault { .refused(.badRequest(message)) }
+  static func badRequest(_ message: String) -> TransactionParseError {
+    .rejected(.badRequest(message))
+  }
 }
 
 extension Comparison.Relation {
-  fileprivate init(name: String) throws(TransactionFault) {
+  fileprivate init(name: String) throws(TransactionParseError) {
     switch name {
     case "equal", "=": self = .equal
     case "not_equal", "!=": self = .notEqual
     case "less", "<": self = .less
     case "greater", ">": self = .greater
-    default: throw .bad("relation must be equal, not_equal, less or greater")
+    default: throw .badRequest("relation must be equal, not_equal, less or greater")
     }
   }
 }

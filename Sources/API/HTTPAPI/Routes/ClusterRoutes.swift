@@ -3,7 +3,7 @@ internal import ClientServices
 internal import JSONText
 internal import RaftTypes
 
-/// The cluster as a whole.
+/// Routes for cluster status, leadership, upgrades and limits.
 enum ClusterRoutes {
   static let all = [
     Route(
@@ -14,18 +14,18 @@ enum ClusterRoutes {
       """
     ) { request, limits throws(ClientError) in
       guard !request.fields.accepts.prefersEvents else {
-        return .run { ClusterFeed(request, from: $0) }
+        return .run { ClusterStatusStream(request, from: $0) }
       }
-      return try whole(request, limits)
+      return try fullStatus(request, limits)
     },
     Route(
       .get, "/v1/cluster/leader", "returns `leader`, its `client` address and `term`",
-      asks: status { $0.json.writeLeader(of: $1) }),
+      action: status { $0.json.writeLeader(of: $1) }),
     Route(
       .post, "/v1/cluster/leader/transfer",
       #"`{"to":3}` transfers leadership; without a body, to the best follower"#
     ) { request, _ throws(ClientError) in
-      .ask(.transferLeadership(to: try request.number("to").map { NodeID($0) }), .transferred)
+      .submit(.transferLeadership(to: try request.number("to").map { NodeID($0) }), .transferred)
     },
     Route(
       .get, "/v1/cluster/health",
@@ -33,7 +33,7 @@ enum ClusterRoutes {
       `healthy` if there is a leader and quorum would survive one more failure, otherwise 503. \
       Only reachable, caught-up voters count
       """,
-      asks: status { response, status in
+      action: status { response, status in
         response.head.status = status.isHealthy ? 200 : 503
         response.json.writeHealth(of: status)
       }),
@@ -41,29 +41,30 @@ enum ClusterRoutes {
       .post, "/v1/cluster/upgrade",
       #"`{"level":2}` raises the cluster level after a [rolling upgrade](../guides/UPGRADING.md)"#
     ) { request, _ throws(ClientError) in
-      .ask(.raiseLevel(to: try request.level("level")), .level)
+      .submit(.raiseLevel(to: try request.level("level")), .level)
     },
     Route(.get, "/v1/cluster/limits", "returns this node's limits") { _, server, response in
       response.json.write(server.limits)
     },
   ]
 
-  private static let whole = status { $0.json.write($1) }
+  private static let fullStatus = status { $0.json.write($1) }
 
-  /// Asks for the cluster's status, of which `write` shows its part.
+  /// Returns a handler that fetches the cluster status and renders it with `write`.
   private static func status(
     _ write: @escaping @Sendable (inout Response, ClusterStatus) -> Void
-  ) -> @Sendable (Request, Limits) throws(ClientError) -> Route.Question {
-    let form = ReplyForm(.other) { reply, response throws(ClientError) in
+  ) -> @Sendable (Request, Limits) throws(ClientError) -> Route.Action {
+    let renderer = ReplyRenderer(.other) { reply, response throws(ClientError) in
       guard case .status(let status) = reply else { throw .unexpectedReply }
       write(&response, status)
     }
-    return { _, _ in .ask(.clusterStatus, form) }
+    return { _, _ in .submit(.clusterStatus, renderer) }
   }
 }
 
-extension ReplyForm {
-  fileprivate static let transferred = ReplyForm(.other) { reply, response throws(ClientError) in
+extension ReplyRenderer {
+  fileprivate static let transferred = ReplyRenderer(.other) {
+    reply, response throws(ClientError) in
     guard case .transferred(let node) = reply else { throw .unexpectedReply }
     response.json.beginObject()
     response.json.member("leader", node.number)
@@ -71,8 +72,8 @@ extension ReplyForm {
   }
 }
 
-extension ReplyForm {
-  fileprivate static let level = ReplyForm(.other) { reply, response throws(ClientError) in
+extension ReplyRenderer {
+  fileprivate static let level = ReplyRenderer(.other) { reply, response throws(ClientError) in
     guard case .levelRaised(let level) = reply else { throw .unexpectedReply }
     response.json.beginObject()
     response.json.member("level", UInt64(level.number))
@@ -81,12 +82,12 @@ extension ReplyForm {
 }
 
 extension Request {
-  fileprivate func level(_ name: String) throws(ClientError) -> Level? {
+  fileprivate func level(_ name: String) throws(ClientError) -> FeatureLevel? {
     guard let number = try number(name) else { return nil }
     guard let code = UInt8(exactly: number), code > 0 else {
       throw .badRequest("unknown cluster feature level \(number)")
     }
-    return Level(code)
+    return FeatureLevel(code)
   }
 }
 
@@ -101,17 +102,17 @@ extension JSONWriter {
     member("header_bytes", UInt64(limits.headerBytes))
     member("header_count", UInt64(limits.headerCount))
     member("page_items", UInt64(limits.pageItems))
-    member("page_items_most", UInt64(limits.pageItemsMost))
+    member("page_items_most", UInt64(limits.maxPageItems))
     member("page_bytes", UInt64(limits.pageBytes))
-    member("page_bytes_most", UInt64(limits.pageBytesMost))
+    member("page_bytes_most", UInt64(limits.maxPageBytes))
     member("timeout_ms", UInt64(limits.timeoutMilliseconds))
-    member("timeout_ms_most", UInt64(limits.timeoutMillisecondsMost))
+    member("timeout_ms_most", UInt64(limits.maxTimeoutMilliseconds))
     member("connections", UInt64(limits.connections))
     member("pipelined", UInt64(limits.pipelined))
     member("in_flight", UInt64(limits.inFlight))
     member("in_flight_bytes", UInt64(limits.inFlightBytes))
     member("unsent_bytes", UInt64(limits.unsentBytes))
-    member("unsent_bytes_of_all", UInt64(limits.unsentBytesOfAll))
+    member("unsent_bytes_of_all", UInt64(limits.totalUnsentBytes))
     endObject()
   }
 }

@@ -3,8 +3,8 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// Who of many does something that one must do. An election is a lock whose holder says something
-/// of itself, and that others look at.
+/// Routes for leader election among clients. An election is a lock whose holder publishes a value
+/// that other clients can observe.
 enum ElectionRoutes {
   static let all = [
     Route(
@@ -14,20 +14,20 @@ enum ElectionRoutes {
       and `lease` once elected, or 409 after `wait`
       """
     ) { request, limits throws(ClientError) in
-      let wish = try LeaseWish(request.body, taking: [.value, .ttl, .wait], limits)
-      return try LockRoutes.acquire(wish, for: request, limits, showsValue: true)
+      let body = try LeaseRequestBody(request.body, allowing: [.value, .ttl, .wait], limits)
+      return try LockRoutes.acquire(body, for: request, limits, includesValue: true)
     },
     Route(
       .get, "/v1/elections/{name}",
       "returns the leader's `value`, `token` and `lease`; 404 if there is none",
       [.consistency]
     ) { request, _ throws(ClientError) in
-      .ask(.read(request.queue.query, try request.consistency()), .leader(request.queue))
+      .submit(.read(request.queue.query, try request.consistency()), .leader(request.queue))
     },
     Route(
       .put, "/v1/elections/{name}",
       #"`{"value":"…"}` proclaims a new value; 412 if the caller is not the leader"#,
-      [.token], asks: proclaim),
+      [.token], action: proclaim),
     Route(
       .delete, "/v1/elections/{name}", "resigns; 412 if another client is the leader", [.token]
     ) { request, _ throws(ClientError) in try LockRoutes.release(request) },
@@ -42,23 +42,23 @@ enum ElectionRoutes {
 
   private static func proclaim(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
-    let value = try LeaseWish(request.body, taking: [.value], limits).value
+  ) throws(ClientError) -> Route.Action {
+    let value = try LeaseRequestBody(request.body, allowing: [.value], limits).value
     guard !value.starts(with: "slots=".utf8) else {
       throw .badRequest("value must not begin with slots=, which is reserved for semaphores")
     }
     let lock = try request.heldLock()
     return try request.serve(limits) {
-      $0.proclaim(value, as: lock, idempotencyKey: request.fields.reservations?.name, $1)
+      $0.proclaim(value, as: lock, idempotencyKey: request.fields.options?.idempotencyKey, $1)
     } render: { leader, response in
       response.json.writeLeader(leader, of: lock.name)
     }
   }
 }
 
-extension ReplyForm {
-  fileprivate static func leader(_ queue: LockQueue) -> ReplyForm {
-    ReplyForm(.read) { reply, response throws(ClientError) in
+extension ReplyRenderer {
+  fileprivate static func leader(_ queue: LockQueue) -> ReplyRenderer {
+    ReplyRenderer(.read) { reply, response throws(ClientError) in
       guard let leader = try queue.load(try reply.page()).entries.first else {
         throw ClientError(
           .notFound, "the election has no leader", outcome: .notApplied, retryable: true)

@@ -4,7 +4,8 @@ internal import ClientServices
 internal import JSONText
 internal import RaftTypes
 
-/// This node's recovery epoch, and the others that it has met. None of these needs a leader.
+/// Routes for this node's recovery epoch and the other epochs that it has detected. None of them
+/// needs a leader.
 enum EpochRoutes {
   static let list = Route(
     .get, "/v1/cluster/epochs",
@@ -28,9 +29,9 @@ enum EpochRoutes {
     let timeout = try request.timeout(limits)
     return .run { server in
       ServiceResponse<Bool>(
-        request, on: server, timeout: timeout, waits: false,
+        request, on: server, timeout: timeout, isLongRunning: false,
         { context, completion in
-          carryOut(number, id, request, server) { error in
+          dismissEpoch(number, id, request, server) { error in
             if !context.isEnded { completion(error.map { .failure($0) } ?? .success(true)) }
           }
         },
@@ -54,12 +55,12 @@ enum EpochRoutes {
 
   static let all = [identity, list, dismiss]
 
-  private static func carryOut(
+  private static func dismissEpoch(
     _ number: UInt64, _ id: UInt64, _ request: Request, _ server: HTTPServer,
     _ completion: @escaping (ClientError?) -> Void
   ) {
-    guard let own = server.port.condition.cluster else { return completion(.noCluster) }
-    guard let epoch = own.recovery(epoch: number, id: id) else {
+    guard let localCluster = server.port.condition.cluster else { return completion(.noCluster) }
+    guard let epoch = localCluster.recovery(epoch: number, id: id) else {
       return completion(
         .badRequest("epoch or epoch_id is out of range: see GET /v1/cluster/epochs"))
     }
@@ -75,9 +76,9 @@ enum EpochRoutes {
   }
 
   private static func epoch(in body: Bytes) throws(ClientError) -> (number: UInt64, id: UInt64) {
-    let form = #"the body must be {"epoch":N,"epoch_id":N}"#
+    let usage = #"the body must be {"epoch":N,"epoch_id":N}"#
     var (number, id): (UInt64?, UInt64?)
-    do throws(JSONFault) {
+    do throws(JSONError) {
       var scanner = JSONScanner(body)
       try scanner.beginObject()
       while let name = try scanner.nextMember() {
@@ -89,9 +90,9 @@ enum EpochRoutes {
       }
       try scanner.finish()
     } catch {
-      throw .badRequest("\(form): \(error)")
+      throw .badRequest("\(usage): \(error)")
     }
-    guard let number, let id else { throw .badRequest(form) }
+    guard let number, let id else { throw .badRequest(usage) }
     return (number, id)
   }
 }

@@ -1,27 +1,27 @@
 internal import ClientProtocol
 internal import ClientServices
 
-/// etcd's API as JSON. docs/guides/ETCD.md says what it has.
+/// Routes for etcd's JSON gateway, described in docs/guides/ETCD.md.
 enum EtcdRoutes {
   static let all = [
     Route(.post, "/v3/{key}", "[etcd's JSON gateway](../guides/ETCD.md)", for: .anonymous) {
       request, _ throws(ClientError) in
-      // It finds out by itself who asks, and refuses in etcd's words.
-      return .run { DocumentAnswer(request, on: $0) }
+      // The gateway authenticates the caller itself, and reports errors in etcd's format.
+      return .run { GatewayResponse(request, on: $0) }
     },
     Route(
       .get, "/version", "the emulated etcd version", for: .anonymous,
-      answers: describe(.version)),
+      respond: describe(.version)),
     Route(
       .get, "/health", "etcd-compatible health check", [.exclude, .serializable],
-      for: .anonymous, answers: describe(.health)),
+      for: .anonymous, respond: describe(.health)),
   ]
 
-  private static func describe(_ subject: DocumentSubject) -> Route.Answerer {
+  private static func describe(_ endpoint: GatewayInfoEndpoint) -> Route.LocalHandler {
     { request, server, response throws(ClientError) in
-      guard let documents = server.documents else { throw .noSuchRoute(nil) }
-      let isOwn = request.parameters[.serializable]?.elementsEqual("true".utf8) ?? false
-      let (status, document) = documents.describe(isOwn ? .nodeHealth : subject)
+      guard let gateway = server.etcdGateway else { throw .noSuchRoute(nil) }
+      let isLocal = request.parameters[.serializable]?.elementsEqual("true".utf8) ?? false
+      let (status, document) = gateway.describe(isLocal ? .nodeHealth : endpoint)
       response.head.status = status
       response.body(document, .json)
     }

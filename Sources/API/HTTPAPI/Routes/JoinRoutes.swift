@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// How a new machine gets the cluster's CA and settings, and how the CA is rotated.
+/// Routes that give a joining node the cluster's CA and settings, and that rotate the CA.
 enum JoinRoutes {
   static let join = Route(
     .post, "/v1/cluster/join",
@@ -14,8 +14,10 @@ enum JoinRoutes {
   ) { request, _ throws(ClientError) in
     let secret = try strings(["secret"], in: request.body)[0]
     return .run { server in
-      SecurityResponse(for: request, on: server) { security, finish in
-        security.letIn(secret) { finish($0.map { given in { $0.write(given) } }) }
+      CAOperationResponse(for: request, on: server) { security, finish in
+        security.redeemJoinToken(secret) {
+          finish($0.map { enrollment in { $0.write(enrollment) } })
+        }
       }
     }
   }
@@ -47,7 +49,7 @@ enum JoinRoutes {
     ) { request, _ throws(ClientError) in
       let fields = try strings(["pem", "signature"], in: request.body)
       return .run { server in
-        SecurityResponse(for: request, on: server) { security, finish in
+        CAOperationResponse(for: request, on: server) { security, finish in
           security.updateCA(fields[0], signature: fields[1]) { error in
             finish(error.map { .failure($0) } ?? .success { $0.writeDone() })
           }
@@ -56,35 +58,36 @@ enum JoinRoutes {
     },
   ]
 
-  /// The members of an object that has exactly these, in their order.
+  /// Parses an object with exactly the given string fields, and returns the values in the order of
+  /// `names`.
   private static func strings(_ names: [String], in body: Bytes) throws(ClientError) -> [String] {
-    var found = [String?](repeating: nil, count: names.count)
-    let form = "{" + names.map { "\"\($0)\":\"…\"" }.joined(separator: ",") + "}"
-    do throws(JSONFault) {
+    var values = [String?](repeating: nil, count: names.count)
+    let example = "{" + names.map { "\"\($0)\":\"…\"" }.joined(separator: ",") + "}"
+    do throws(JSONError) {
       var scanner = JSONScanner(body)
       try scanner.beginObject()
       while let name = try scanner.nextMember() {
         guard let index = names.firstIndex(of: name) else {
           throw .expected(names[0], at: scanner.offset)
         }
-        found[index] = try scanner.readString()
+        values[index] = try scanner.readString()
       }
       try scanner.finish()
     } catch {
-      throw .badRequest("the body must be \(form): \(error)")
+      throw .badRequest("the body must be \(example): \(error)")
     }
-    guard !found.contains(nil) else { throw .badRequest("the body must be \(form)") }
-    return found.compactMap(\.self)
+    guard !values.contains(nil) else { throw .badRequest("the body must be \(example)") }
+    return values.compactMap(\.self)
   }
 }
 
 extension JSONWriter {
-  fileprivate mutating func write(_ given: Enrollment) {
+  fileprivate mutating func write(_ enrollment: NodeEnrollment) {
     beginObject()
-    member("id", given.node)
-    member("since", given.since)
-    member("certificate", given.certificate)
-    member("key", given.key)
+    member("id", enrollment.node)
+    member("since", enrollment.membershipIndex)
+    member("certificate", enrollment.certificate)
+    member("key", enrollment.key)
     endObject()
   }
 

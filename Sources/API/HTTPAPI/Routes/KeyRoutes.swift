@@ -2,7 +2,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// One key.
+/// Routes that read and write a single key.
 enum KeyRoutes {
   static let all = [
     Route(
@@ -10,38 +10,38 @@ enum KeyRoutes {
       """
       stores the body as the value. `If-Match` and `If-None-Match`, with a revision or `*`, make \
       it conditional: a mismatch returns 412 and `current`
-      """, [.lease, .timeToLive, .prev], body: .value, asks: put),
+      """, [.lease, .timeToLive, .prev], body: .value, action: put),
     Route(
       .get, "/v1/kv/{key}",
       """
       returns `key`, `value`, `create_revision`, `mod_revision`, `version` and `lease`; the `ETag` \
       is `mod_revision`. `raw` or `Accept: application/octet-stream` returns only the value. 304 \
       if `If-None-Match` matches, or if a long poll (`after`) times out
-      """, [.raw, .revision, .consistency, .after, .wait], asks: get),
+      """, [.raw, .revision, .consistency, .after, .wait], action: get),
     Route(
       .delete, "/v1/kv/{key}",
       #"deletes the key: `{"deleted":1,"revision":7}`; conditions and `prev` as for PUT"#,
-      [.prev], asks: delete),
+      [.prev], action: delete),
     Route(
       .post, "/v1/kv/{key}/add",
       """
       `{"by":5}` atomically increments an integer value (0 if absent); returns \
       `{"value":12,"revision":7}`
-      """, asks: add),
+      """, action: add),
   ]
 
-  private static func add(_ request: Request, _: Limits) throws(ClientError) -> Route.Question {
-    .write(.add(Addition(key: request.key, amount: try request.amount())), .sum)
+  private static func add(_ request: Request, _: Limits) throws(ClientError) -> Route.Action {
+    .write(.add(Increment(key: request.key, amount: try request.amount())), .sum)
   }
 
   private static func put(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
+  ) throws(ClientError) -> Route.Action {
     let wantsPrevious = try request.parameters.flag(.prev)
     let put = Put(
       key: request.key, value: request.body, lease: try request.lease(),
       wantsPrevious: wantsPrevious)
-    if let timeToLive = try request.span(.timeToLive) {
+    if let timeToLive = try request.duration(.timeToLive) {
       guard put.lease == nil, request.fields.condition == nil else {
         throw .badRequest("ttl cannot be combined with lease, If-Match or If-None-Match")
       }
@@ -52,34 +52,34 @@ enum KeyRoutes {
         .putFor(put, timeToLive: timeToLive),
         wantsPrevious ? .changeWithPrevious : .change)
     }
-    let form = wantsPrevious ? ReplyForm.changeWithPrevious : .change
+    let renderer = wantsPrevious ? ReplyRenderer.changeWithPrevious : .change
     guard let condition = request.fields.condition else {
-      return .write(.put(put), form)
+      return .write(.put(put), renderer)
     }
-    return .write(try conditional(condition, .put(put), of: request, limits), form)
+    return .write(try conditional(condition, .put(put), of: request, limits), renderer)
   }
 
   private static func delete(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
+  ) throws(ClientError) -> Route.Action {
     let wantsPrevious = try request.parameters.flag(.prev)
     let delete = Delete(range: .key(request.key), wantsPrevious: wantsPrevious)
-    let form = wantsPrevious ? ReplyForm.changeWithPrevious : .change
+    let renderer = wantsPrevious ? ReplyRenderer.changeWithPrevious : .change
     guard let condition = request.fields.condition else {
-      return .write(.delete(delete), form)
+      return .write(.delete(delete), renderer)
     }
-    return .write(try conditional(condition, .delete(delete), of: request, limits), form)
+    return .write(try conditional(condition, .delete(delete), of: request, limits), renderer)
   }
 
-  /// `step` when the condition holds of the key; else the key as it stands, for the client to look
-  /// at.
+  /// Returns a transaction that runs `step` if the precondition holds, and otherwise reads the
+  /// key's current state for the 412 response.
   private static func conditional(
-    _ condition: Condition, _ step: Transaction.Step, of request: Request, _ limits: Limits
+    _ condition: KeyPrecondition, _ step: Transaction.Step, of request: Request, _ limits: Limits
   ) throws(ClientError) -> Command.Operation {
-    guard !request.fields.hasForeignTag else {
+    guard !request.fields.hasUnrecognizedTag else {
       throw .badRequest("If-None-Match must be a revision or *")
     }
-    if case .isNotAt(let known) = condition, known.count > limits.transactionOperations {
+    if case .isNotAt(let tags) = condition, tags.count > limits.transactionOperations {
       throw .exceeds("transaction_operations", limits.transactionOperations)
     }
     let range = KeyRange.key(request.key)
@@ -98,28 +98,28 @@ enum KeyRoutes {
       Transaction(compare: compare, success: [step], failure: [.range(RangeQuery(range: range))]))
   }
 
-  private static func get(_ request: Request, _: Limits) throws(ClientError) -> Route.Question {
+  private static func get(_ request: Request, _: Limits) throws(ClientError) -> Route.Action {
     let revision = try request.parameters.revision(.revision)
     let wantsRaw = try request.parameters.flag(.raw)
     let query = RangeQuery(range: .key(request.key), revision: revision)
-    let form = wantsRaw || request.fields.accepts.prefersBytes ? ReplyForm.value : .key
+    let renderer = wantsRaw || request.fields.accepts.prefersBytes ? ReplyRenderer.value : .key
     if let after = try request.parameters.revision(.after) {
       guard revision == nil, request.fields.condition == nil else {
         throw .badRequest("after cannot be combined with revision, If-Match or If-None-Match")
       }
-      return .wait(.awaitChange(query, after: after), form.orUnchanged)
+      return .longPoll(.awaitChange(query, after: after), renderer.orNotModified)
     }
-    return .ask(
+    return .submit(
       .read(query, try request.consistency()),
-      request.fields.condition.map { form.when($0) } ?? form)
+      request.fields.condition.map { renderer.conditioned($0) } ?? renderer)
   }
 }
 
 extension Request {
-  /// Of `{"by":5}`; 1 when there is no body.
+  /// Parses the amount from a body like `{"by":5}`. Defaults to 1.
   fileprivate func amount() throws(ClientError) -> Int64 {
     guard !body.isEmpty else { return 1 }
-    do throws(JSONFault) {
+    do throws(JSONError) {
       var scanner = JSONScanner(body)
       var amount: Int64 = 1
       try scanner.beginObject()
@@ -135,8 +135,8 @@ extension Request {
   }
 }
 
-extension ReplyForm {
-  fileprivate static let sum = ReplyForm(.write) { reply, response throws(ClientError) in
+extension ReplyRenderer {
+  fileprivate static let sum = ReplyRenderer(.write) { reply, response throws(ClientError) in
     let result = try reply.result()
     guard case .added(let number) = result.outcome else { throw .unexpectedReply }
     response.json.beginObject()
@@ -146,24 +146,26 @@ extension ReplyForm {
     response.json.endObject()
   }
 
-  /// This form, or 304 when the wait for a change was in vain.
-  fileprivate var orUnchanged: ReplyForm {
-    ReplyForm(latency) { reply, response throws(ClientError) in
+  /// Wraps this renderer to respond with 304 if a long poll ends without a change.
+  fileprivate var orNotModified: ReplyRenderer {
+    ReplyRenderer(latency) { reply, response throws(ClientError) in
       guard case .progress = reply else { return try render(reply, &response) }
       response.head.status = 304
       response.head.content = .none
     }
   }
 
-  /// This form when `condition` holds of the key; else 304 for a copy that is still fresh, and 412
-  /// for a key that is not what it should be (RFC 9110, section 13.2.2).
-  fileprivate func when(_ condition: Condition) -> ReplyForm {
-    ReplyForm(latency) { reply, response throws(ClientError) in
+  /// Wraps this renderer in a precondition check. A failed `If-None-Match` gives 304, and a failed
+  /// `If-Match` gives 412 (RFC 9110, section 13.2.2).
+  fileprivate func conditioned(_ condition: KeyPrecondition) -> ReplyRenderer {
+    ReplyRenderer(latency) { reply, response throws(ClientError) in
       let current = try reply.page().items.first
-      guard !condition.holds(at: current?.modRevision) else { return try render(reply, &response) }
+      guard !condition.isSatisfied(at: current?.modRevision) else {
+        return try render(reply, &response)
+      }
       switch condition {
       case .exists, .isAt:
-        response.refuse(Refusal(.conditionFailed)) { $0.member("current", current) }
+        response.reject(HTTPRejection(.conditionFailed)) { $0.member("current", current) }
       case .absent, .isNotAt:
         response.head.entityTag = current?.modRevision
         response.head.status = 304
@@ -172,31 +174,31 @@ extension ReplyForm {
     }
   }
 
-  fileprivate static let key = ReplyForm(.read) { reply, response throws(ClientError) in
+  fileprivate static let key = ReplyRenderer(.read) { reply, response throws(ClientError) in
     let item = try reply.item()
     response.head.entityTag = item.modRevision
     response.json.write(item, withValue: true)
   }
 
-  /// Its bytes alone.
-  fileprivate static let value = ReplyForm(.read) { reply, response throws(ClientError) in
+  /// Renders only the raw value.
+  fileprivate static let value = ReplyRenderer(.read) { reply, response throws(ClientError) in
     let item = try reply.item()
     response.head.entityTag = item.modRevision
     response.body(item.value, .bytes)
   }
 
-  /// What a put or a delete did, conditional or not.
-  static let change = ReplyForm(.write) { reply, response throws(ClientError) in
+  /// Renders the result of a put or delete, conditional or not.
+  static let change = ReplyRenderer(.write) { reply, response throws(ClientError) in
     try response.write(try reply.result(), withPrevious: false)
   }
 
-  static let changeWithPrevious = ReplyForm(.write) { reply, response throws(ClientError) in
+  static let changeWithPrevious = ReplyRenderer(.write) { reply, response throws(ClientError) in
     try response.write(try reply.result(), withPrevious: true)
   }
 }
 
 extension ClientReply.Body {
-  /// The only item of a page.
+  /// Returns the result of a single-key read, or throws if the key does not exist.
   fileprivate func item() throws(ClientError) -> KeyValue {
     guard let item = try page().items.first else { throw .noSuchKey }
     return item
@@ -212,13 +214,14 @@ extension Response {
     case .deleted(let count, let previous):
       deleted(count, previous, result.revision, withPrevious)
     case .transaction(let transaction):
-      // Sent with one comparison, one step and, when the comparison fails, one read of the key.
+      // A conditional write has exactly one result: the write, or a read of the key if the
+      // precondition failed.
       switch transaction.steps.first {
       case .put(let previous)?: put(previous, result.revision, withPrevious)
       case .deleted(let count, let previous)?:
         deleted(count, previous, result.revision, withPrevious)
       case .range(let found)?:
-        refuse(Refusal(.conditionFailed)) { $0.member("current", found.items.first) }
+        reject(HTTPRejection(.conditionFailed)) { $0.member("current", found.items.first) }
       case .transaction?, nil: throw .unexpectedReply
       }
     case .compacted, .session, .refused, .lease, .renewed, .added, .settled, .serviceChanged,

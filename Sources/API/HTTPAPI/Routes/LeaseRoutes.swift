@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// Promises with an end, and writes that are done once.
+/// Routes for leases and idempotent writes.
 enum LeaseRoutes {
   static let all = leases + operations
 
@@ -12,8 +12,8 @@ enum LeaseRoutes {
       .post, "/v1/leases",
       #"`{"ttl":"10s"}` grants a lease; returns `{"lease":4711,"ttl_ms":10000}`"#
     ) { request, limits throws(ClientError) in
-      let wish = try LeaseWish(request.body, taking: [.ttl], limits)
-      return .write(.lease(.grant(id: nil, timeToLive: wish.timeToLive)), .lease)
+      let body = try LeaseRequestBody(request.body, allowing: [.ttl], limits)
+      return .write(.lease(.grant(id: nil, timeToLive: body.timeToLive)), .lease)
     },
     Route(
       .post, "/v1/leases/renew",
@@ -22,12 +22,12 @@ enum LeaseRoutes {
       or revoked
       """
     ) { request, _ throws(ClientError) in
-      .write(.lease(.renew(try LeaseWish.list(request.body))), .renewedAll)
+      .write(.lease(.renew(try LeaseRequestBody.parseLeaseIDs(request.body))), .renewedAll)
     },
     Route(
       .post, "/v1/leases/{id}/renew", "renews the lease (keepalive); 404 if expired or revoked"
     ) { request, _ throws(ClientError) in
-      let lease = try request.namedLease()
+      let lease = try request.leaseIDInPath()
       return .write(.lease(.renew([lease])), .renewed(lease))
     },
     Route(
@@ -37,7 +37,7 @@ enum LeaseRoutes {
       with `after`
       """, [.afterKey, .timeToLiveOnly, .consistency]
     ) { request, limits throws(ClientError) in
-      let lease = try request.namedLease()
+      let lease = try request.leaseIDInPath()
       if try request.parameters.flag(.timeToLiveOnly) {
         let consistency = try request.consistency()
         return try request.serve(limits) {
@@ -46,21 +46,21 @@ enum LeaseRoutes {
           response.json.write(lease)
         }
       }
-      return .ask(
+      return .submit(
         .examine(
           .lease(lease, keysAfter: request.parameters[.afterKey] ?? []), try request.consistency()),
-        .finding)
+        .queryResult)
     },
     Route(.delete, "/v1/leases/{id}", "revokes the lease and deletes its keys") {
       request, _ throws(ClientError) in
-      .write(.lease(.revoke(try request.namedLease())), .lease)
+      .write(.lease(.revoke(try request.leaseIDInPath())), .lease)
     },
     Route(
       .get, "/v1/leases", "lists up to 1,000 leases; continue with `after`",
       [.afterLease, .consistency]
     ) { request, _ throws(ClientError) in
       let after = try request.parameters.number(.afterLease).map { LeaseID($0) }
-      return .ask(.examine(.leases(after: after), try request.consistency()), .finding)
+      return .submit(.examine(.leases(after: after), try request.consistency()), .queryResult)
     },
   ]
 
@@ -73,8 +73,8 @@ enum LeaseRoutes {
       """, [.sentAgo, .consistency]
     ) { request, _ throws(ClientError) in
       let ago = try request.parameters.number(.sentAgo) ?? 0
-      return .ask(
-        .examine(.operation(request.key, sentAgo: ago), try request.consistency()), .finding)
+      return .submit(
+        .examine(.operation(request.key, sentAgo: ago), try request.consistency()), .queryResult)
     },
     Route(
       .post, "/v1/operations/{name}",
@@ -82,34 +82,35 @@ enum LeaseRoutes {
       [.sentAgo]
     ) { request, _ throws(ClientError) in
       let ago = try request.parameters.number(.sentAgo) ?? 0
-      // Settling is idempotent by itself, and below level 4 the store would record the name twice.
-      if request.fields.reservations?.name == request.key {
-        request.fields.reservations?.name = nil
+      // Settling is already idempotent, and below feature level 4 the store would record the key
+      // twice.
+      if request.fields.options?.idempotencyKey == request.key {
+        request.fields.options?.idempotencyKey = nil
       }
       return .write(.settle(request.key, sentAgo: ago), .settled)
     },
   ]
 }
 
-extension Parameter {
-  fileprivate static let afterKey = Parameter("after", "continue after this key")
-  fileprivate static let timeToLiveOnly = Parameter(
+extension QueryParameter {
+  fileprivate static let afterKey = QueryParameter("after", "continue after this key")
+  fileprivate static let timeToLiveOnly = QueryParameter(
     "ttl_only", "omit the keys; needs no permission on them")
-  fileprivate static let afterLease = Parameter(
+  fileprivate static let afterLease = QueryParameter(
     "after", "continue after this lease")
 }
 
 extension Request {
-  fileprivate func namedLease() throws(ClientError) -> LeaseID {
-    guard let number = Decimal.read(key), number > 0 else {
+  fileprivate func leaseIDInPath() throws(ClientError) -> LeaseID {
+    guard let number = DecimalParser.read(key), number > 0 else {
       throw .badRequest("the path needs a lease ID, such as /v1/leases/4711")
     }
     return LeaseID(number)
   }
 }
 
-extension ReplyForm {
-  fileprivate static let lease = ReplyForm(.write) { reply, response throws(ClientError) in
+extension ReplyRenderer {
+  fileprivate static let lease = ReplyRenderer(.write) { reply, response throws(ClientError) in
     guard case .lease(let lease) = try reply.result().outcome else { throw .unexpectedReply }
     response.json.beginObject()
     response.json.member("lease", lease.id.number)
@@ -117,37 +118,37 @@ extension ReplyForm {
     response.json.endObject()
   }
 
-  fileprivate static func renewed(_ lease: LeaseID) -> ReplyForm {
-    ReplyForm(.write) { reply, response throws(ClientError) in
-      guard case .renewed(let times) = try reply.result().outcome else { throw .unexpectedReply }
-      guard let time = times.first, time > 0 else { throw ClientError(.leaseNotFound(lease)) }
+  fileprivate static func renewed(_ lease: LeaseID) -> ReplyRenderer {
+    ReplyRenderer(.write) { reply, response throws(ClientError) in
+      guard case .renewed(let ttls) = try reply.result().outcome else { throw .unexpectedReply }
+      guard let ttl = ttls.first, ttl > 0 else { throw ClientError(.leaseNotFound(lease)) }
       response.json.beginObject()
       response.json.member("lease", lease.number)
-      response.json.member("ttl_ms", time)
+      response.json.member("ttl_ms", ttl)
       response.json.endObject()
     }
   }
 
-  fileprivate static let renewedAll = ReplyForm(.write) { reply, response throws(ClientError) in
-    guard case .renewed(let times) = try reply.result().outcome else { throw .unexpectedReply }
+  fileprivate static let renewedAll = ReplyRenderer(.write) { reply, response throws(ClientError) in
+    guard case .renewed(let ttls) = try reply.result().outcome else { throw .unexpectedReply }
     response.json.beginObject()
     response.json.name("ttl_ms")
     response.json.beginArray()
-    for time in times { response.json.value(time) }
+    for ttl in ttls { response.json.value(ttl) }
     response.json.endArray()
     response.json.endObject()
   }
 
-  fileprivate static let settled = ReplyForm(.write) { reply, response throws(ClientError) in
-    guard case .settled(let fate) = try reply.result().outcome else { throw .unexpectedReply }
-    response.json.write(fate)
+  fileprivate static let settled = ReplyRenderer(.write) { reply, response throws(ClientError) in
+    guard case .settled(let status) = try reply.result().outcome else { throw .unexpectedReply }
+    response.json.write(status)
   }
 
-  fileprivate static let finding = ReplyForm(.read) { reply, response throws(ClientError) in
-    guard case .found(let finding) = reply else { throw .unexpectedReply }
-    switch finding {
+  fileprivate static let queryResult = ReplyRenderer(.read) { reply, response throws(ClientError) in
+    guard case .found(let queryResult) = reply else { throw .unexpectedReply }
+    switch queryResult {
     case .lease(let lease, let more): response.json.write(lease, moreKeys: more)
-    case .operation(let fate): response.json.write(fate)
+    case .operation(let status): response.json.write(status)
     case .keys, .moment, .rights: throw .unexpectedReply
     case .leases(let leases, let more):
       response.json.beginObject()
@@ -162,7 +163,7 @@ extension ReplyForm {
 }
 
 extension JSONWriter {
-  /// - Parameter more: nil: its keys are not shown.
+  /// - Parameter more: Whether more keys follow, or nil to omit the keys.
   fileprivate mutating func write(_ lease: LeaseView, moreKeys more: Bool? = nil) {
     beginObject()
     member("lease", lease.id.number)
@@ -178,9 +179,9 @@ extension JSONWriter {
     endObject()
   }
 
-  fileprivate mutating func write(_ fate: OperationFate) {
+  fileprivate mutating func write(_ status: IdempotentWriteStatus) {
     beginObject()
-    switch fate {
+    switch status {
     case .applied(let revision):
       member("outcome", "applied")
       member("revision", revision.number)
@@ -191,7 +192,7 @@ extension JSONWriter {
     endObject()
   }
 
-  /// A key on its own: its text, or `{"key_b64":…}` when it is none.
+  /// Writes `{"key":…}`, or `{"key_b64":…}` if the key is not valid text.
   private mutating func value(key: Bytes) {
     beginObject()
     member("key", data: key)

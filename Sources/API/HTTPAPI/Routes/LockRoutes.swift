@@ -4,7 +4,8 @@ internal import ClientServices
 internal import Determinism
 internal import JSONText
 
-/// Locks and semaphores. The store itself refuses who has lost one (`If-Lock`).
+/// Routes for locks and semaphores. With `If-Lock`, the store rejects writes from a client that has
+/// lost its lock.
 enum LockRoutes {
   static let all = [
     Route(
@@ -14,8 +15,9 @@ enum LockRoutes {
       `token`, or 409 after `wait`. `slots` makes it a semaphore; `value` describes the holder
       """
     ) { request, limits throws(ClientError) in
-      let wish = try LeaseWish(request.body, taking: [.ttl, .wait, .slots, .value], limits)
-      return try acquire(wish, for: request, limits)
+      let body = try LeaseRequestBody(
+        request.body, allowing: [.ttl, .wait, .slots, .value], limits)
+      return try acquire(body, for: request, limits)
     },
     Route(
       .delete, "/v1/locks/{name}", "releases the lock; 412 if another client holds it", [.token]
@@ -23,28 +25,28 @@ enum LockRoutes {
     Route(
       .get, "/v1/locks/{name}", "lists holders and waiters, in order", [.consistency]
     ) { request, _ throws(ClientError) in
-      .ask(.read(request.queue.query, try request.consistency()), .queue(request.queue))
+      .submit(.read(request.queue.query, try request.consistency()), .queue(request.queue))
     },
   ]
 
-  /// - Parameter showsValue: the response repeats the value, as that of an election does.
+  /// - Parameter includesValue: Whether the response echoes the value, as it does for an election.
   static func acquire(
-    _ wish: LeaseWish, for request: Request, _ limits: Limits, showsValue: Bool = false
-  ) throws(ClientError) -> Route.Question {
+    _ body: LeaseRequestBody, for request: Request, _ limits: Limits, includesValue: Bool = false
+  ) throws(ClientError) -> Route.Action {
     let options = LockWaiter.Options(
-      wait: .milliseconds(wish.wait),
+      wait: .milliseconds(body.wait),
       outageTolerance: try request.timeout(limits) ?? Limits.lockOutage)
-    return try request.serve(limits, waits: true) { context, completion in
+    return try request.serve(limits, isLongRunning: true) { context, completion in
       let lease = LockAcquisition.Lease.new(
-        context.services.newLeaseID(), timeToLive: wish.timeToLive,
-        idempotencyKey: request.fields.reservations?.name)
+        context.services.newLeaseID(), timeToLive: body.timeToLive,
+        idempotencyKey: request.fields.options?.idempotencyKey)
       let acquisition = LockAcquisition(
-        request.queue, value: wish.value, slots: wish.slots, lease: lease)
+        request.queue, value: body.value, slots: body.slots, lease: lease)
       LockWaiter.acquire(acquisition, options, in: context, completion)
     } render: { grant, response in
       response.json.beginObject()
       response.json.member("name", data: grant.name)
-      if showsValue { response.json.member("value", data: wish.value) }
+      if includesValue { response.json.member("value", data: body.value) }
       response.json.member("token", grant.token.number)
       response.json.member("lease", grant.lease.number)
       response.json.member("ttl_ms", grant.timeToLive)
@@ -52,16 +54,16 @@ enum LockRoutes {
     }
   }
 
-  static func release(_ request: Request) throws(ClientError) -> Route.Question {
+  static func release(_ request: Request) throws(ClientError) -> Route.Action {
     .write(.release(try request.heldLock()), .released)
   }
 }
 
 extension Request {
-  /// Of the lock or election that the path names.
+  /// The queue of the lock or election in the path.
   var queue: LockQueue { LockQueue(key, scope: .direct) }
 
-  /// The lock that the path names, held by whom `token` names.
+  /// Returns the lock name from the path together with the `token` parameter.
   func heldLock() throws(ClientError) -> LockGuard {
     guard let token = try parameters.revision(.token) else {
       throw .badRequest("token is missing: pass the fencing token that the POST returned")
@@ -70,8 +72,8 @@ extension Request {
   }
 }
 
-extension ReplyForm {
-  fileprivate static let released = ReplyForm(.write) { reply, response throws(ClientError) in
+extension ReplyRenderer {
+  fileprivate static let released = ReplyRenderer(.write) { reply, response throws(ClientError) in
     let result = try reply.result()
     response.json.beginObject()
     response.json.member("released", true)
@@ -79,9 +81,9 @@ extension ReplyForm {
     response.json.endObject()
   }
 
-  fileprivate static func queue(_ unread: LockQueue) -> ReplyForm {
-    ReplyForm(.read) { reply, response throws(ClientError) in
-      let queue = try unread.load(try reply.page())
+  fileprivate static func queue(_ emptyQueue: LockQueue) -> ReplyRenderer {
+    ReplyRenderer(.read) { reply, response throws(ClientError) in
+      let queue = try emptyQueue.load(try reply.page())
       response.json.beginObject()
       response.json.member("holders", queue.holders)
       response.json.member("waiting", queue.waiters)
@@ -91,14 +93,14 @@ extension ReplyForm {
 }
 
 extension JSONWriter {
-  fileprivate mutating func member(_ name: StaticString, _ places: ArraySlice<KeyValue>) {
+  fileprivate mutating func member(_ name: StaticString, _ entries: ArraySlice<KeyValue>) {
     self.name(name)
     beginArray()
-    for place in places {
+    for entry in entries {
       beginObject()
-      member("token", place.createRevision.number)
-      member("lease", place.lease?.number ?? 0)
-      member("value", data: place.value)
+      member("token", entry.createRevision.number)
+      member("lease", entry.lease?.number ?? 0)
+      member("value", data: entry.value)
       endObject()
     }
     endArray()

@@ -3,13 +3,13 @@ internal import ClientServices
 internal import JSONText
 internal import RaftTypes
 
-/// This node alone, without asking the cluster.
+/// Routes that this node serves locally, without contacting the cluster.
 enum NodeRoutes {
-  // Answered at once, so any timeout is met.
+  // Accepts `timeout_ms`, although the response is immediate.
   static let status = Route(
     .get, "/v1/status", "returns this node's role, indexes, lag, disk and checks", [.timeout]
   ) { request, server, response in
-    // A proposal contains the hash of root's password.
+    // Only root may read the bootstrap proposal, because it contains root's password hash.
     let founding = request.credential == .rootCertificate ? server.port.foundingState : nil
     response.json.write(server.port.condition, founding: founding)
   }
@@ -41,7 +41,7 @@ enum NodeRoutes {
     ) { request, server, response throws(ClientError) in
       guard request.key.elementsEqual("serializable_read".utf8) else { throw .noSuchCheck }
       let isAlive = server.port.condition.isAlive
-      let check = NodeCondition.Check(name: "serializable_read", isPassed: isAlive)
+      let check = NodeHealth.Check(name: "serializable_read", isPassed: isAlive)
       try response.probe(isAlive, [check], verbose: request.parameters.flag(.verbose))
     },
     Route(
@@ -53,7 +53,7 @@ enum NodeRoutes {
     ) { request, server, response throws(ClientError) in
       let name = String(decoding: request.key, as: UTF8.self)
       let checks =
-        server.port.holds(name).map { [NodeCondition.Check(name: name, isPassed: $0)] }
+        server.port.holds(name).map { [NodeHealth.Check(name: name, isPassed: $0)] }
         ?? server.port.condition.checks(named: name)
       guard !checks.isEmpty else { throw .noSuchCheck }
       try response.probe(
@@ -62,13 +62,13 @@ enum NodeRoutes {
     Route(.get, "/metrics", "Prometheus metrics") { _, server, response in
       var page = MetricsPage()
       server.port.writeMetrics(to: &page)
-      server.gauges.write(to: &page)
+      server.metrics.write(to: &page)
       response.body(page.bytes[...], .metrics)
     },
     Route(.get, "/", "lists routes and parameters; browsers get the dashboard", for: .anonymous) {
       request, _, response in
-      if request.fields.accepts.prefersPage {
-        response.show(.page)
+      if request.fields.accepts.prefersHTML {
+        response.render(.page)
       } else {
         response.json.writeRoutes()
       }
@@ -79,23 +79,23 @@ enum NodeRoutes {
         throw ClientError(
           .notFound, "the dashboard has no such file", outcome: .notApplied, retryable: false)
       }
-      response.show(file)
+      response.render(file)
     },
   ]
 }
 
-extension NodeCondition {
-  /// The checks that answer to one of Quoin's names or one of etcd's.
+extension NodeHealth {
+  /// Returns the checks for a name, which may be Quoin's or etcd's.
   fileprivate func checks(named name: String) -> [Check] {
     let names: [String]
     switch name {
     case "non_learner": return [Check(name: name, isPassed: status.standing == .voter)]
     case "data_corruption": names = ["state"]
-    case "serializable_read": names = isRewound ? ["caught_up", "state"] : ["state"]
+    case "serializable_read": names = isReplayingLog ? ["caught_up", "state"] : ["state"]
     case "linearizable_read": names = ["leader", "caught_up", "state"]
     case _: return checks.filter { $0.name == name }
     }
-    // A node that waits to be filled has none of these.
+    // A node that is still waiting for its initial data has none of these checks.
     let found = checks.filter { names.contains($0.name) }
     return found.isEmpty ? [Check(name: name, isPassed: isReady)] : found
   }
@@ -108,9 +108,8 @@ extension ClientError {
 }
 
 extension Response {
-  /// One word, or with `verbose` one line a check; 503 when the answer is no.
-  fileprivate mutating func probe(_ isPassed: Bool, _ checks: [NodeCondition.Check], verbose: Bool)
-  {
+  /// Renders `ok`, or `failed` with status 503. With `verbose`, a line for each check comes first.
+  fileprivate mutating func probe(_ isPassed: Bool, _ checks: [NodeHealth.Check], verbose: Bool) {
     var text = ""
     if verbose {
       for check in checks {
@@ -125,7 +124,7 @@ extension Response {
 }
 
 extension JSONWriter {
-  fileprivate mutating func write(_ condition: NodeCondition, founding: String?) {
+  fileprivate mutating func write(_ condition: NodeHealth, founding: String?) {
     beginObject()
     member("alive", condition.isAlive)
     member("ready", condition.isReady)
@@ -160,7 +159,8 @@ extension JSONWriter {
     endObject()
   }
 
-  /// `routes` is a line each; `reference` says what they and their parameters mean.
+  /// Writes the route index: `routes` has one line per route, and `reference` describes each route
+  /// and its parameters.
   fileprivate mutating func writeRoutes() {
     beginObject()
     member("service", "quoin")

@@ -1,19 +1,19 @@
 internal import BinaryCodec
 
-/// The paths of a route, with a place for one name at most.
+/// A route's path template, with at most one parameter.
 struct PathPattern: Sendable, CustomStringConvertible {
-  private enum Place {
+  private enum ParameterKind {
     case none
-    /// One segment.
+    /// Matches one path segment.
     case segment
-    /// Everything up to the path's end, or to what the pattern has behind it.
+    /// Matches the rest of the path, up to the template's suffix if it has one.
     case rest
   }
 
   let description: String
   private let head: [UInt8]
   private let tail: [UInt8]
-  private let place: Place
+  private let parameterKind: ParameterKind
 
   init(_ text: String) {
     description = text
@@ -21,29 +21,29 @@ struct PathPattern: Sendable, CustomStringConvertible {
     guard let open = bytes.firstIndex(of: UInt8(ascii: "{")),
       let close = bytes.firstIndex(of: UInt8(ascii: "}"))
     else {
-      (head, tail, place) = (bytes, [], .none)
+      (head, tail, parameterKind) = (bytes, [], .none)
       return
     }
     (head, tail) = (Array(bytes[..<open]), Array(bytes[(close + 1)...]))
-    place = bytes[open...close].elementsEqual("{key}".utf8) ? .rest : .segment
+    parameterKind = bytes[open...close].elementsEqual("{key}".utf8) ? .rest : .segment
   }
 
   /// The name in braces, if the pattern has one.
   var parameterName: String? {
     let braced = description.utf8.dropFirst(head.count).dropLast(tail.count)
-    return place == .none ? nil : String(braced.dropFirst().dropLast())
+    return parameterKind == .none ? nil : String(braced.dropFirst().dropLast())
   }
 
-  /// Whether it names a key, which is never empty.
-  var namesKey: Bool { place == .rest }
-  var endsWithKey: Bool { namesKey && tail.isEmpty }
+  /// Whether the parameter is a key, which must not be empty.
+  var hasKeyParameter: Bool { parameterKind == .rest }
+  var endsWithKey: Bool { hasKeyParameter && tail.isEmpty }
 
-  /// What stands in `path` for the name, nothing where the pattern has none; nil when the path is
-  /// another.
-  func name(in path: Bytes) -> Bytes? {
+  /// Returns the parameter's value in `path` (empty if the template has no parameter), or nil if
+  /// the path does not match.
+  func match(in path: Bytes) -> Bytes? {
     guard path.starts(with: head) else { return nil }
     let rest = path.dropFirst(head.count)
-    switch place {
+    switch parameterKind {
     case .none: return rest.isEmpty ? rest : nil
     case .rest:
       guard !tail.isEmpty else { return rest }

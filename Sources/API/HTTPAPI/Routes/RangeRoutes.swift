@@ -3,25 +3,25 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// Many keys.
+/// Routes that read and delete key ranges.
 enum RangeRoutes {
-  private static let range: [Parameter] = [.prefix, .start, .end]
+  private static let range: [QueryParameter] = [.prefix, .start, .end]
 
   static let all = [
     Route(
       .get, "/v1/kv", "lists keys, one page at a time",
       [.keys] + range + [
         .itemLimit, .cursor, .byteLimit, .keysOnly, .countOnly, .order, .revision, .consistency,
-      ], asks: read),
+      ], action: read),
     Route(
       .delete, "/v1/kv",
       "deletes a `prefix`, the range from `start` to `end`, or `all` keys",
-      range + [.all, .prev], asks: delete),
+      range + [.all, .prev], action: delete),
   ]
 
   private static func read(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
+  ) throws(ClientError) -> Route.Action {
     let parameters = request.parameters
     let keys = parameters.all(.keys)
     guard keys.isEmpty else { return try read(keys, request) }
@@ -29,14 +29,14 @@ enum RangeRoutes {
     query.revision = try parameters.revision(.revision)
     query.order = try request.order()
     query.limit =
-      try parameters.number(.itemLimit, atMost: limits.pageItemsMost) ?? limits.pageItems
+      try parameters.number(.itemLimit, atMost: limits.maxPageItems) ?? limits.pageItems
     query.maxBytes =
-      try parameters.number(.byteLimit, atMost: limits.pageBytesMost) ?? limits.pageBytes
+      try parameters.number(.byteLimit, atMost: limits.maxPageBytes) ?? limits.pageBytes
     if try parameters.flag(.keysOnly) { query.content = .keysOnly }
     if try parameters.flag(.countOnly) { query.content = .countOnly }
-    var known: UInt64?
+    var knownCount: UInt64?
     if let text = parameters[.cursor] {
-      let cursor = try Cursor(text: text)
+      let cursor = try PageCursor(text: text)
       guard query.revision == nil || query.revision == cursor.revision else {
         throw .badRequest(
           """
@@ -47,26 +47,27 @@ enum RangeRoutes {
       }
       query.revision = cursor.revision
       query.after = cursor.lastKey
-      known = cursor.count
+      knownCount = cursor.count
     }
-    return .ask(.read(query, try request.consistency()), .page(query.content, known: known))
+    return .submit(
+      .read(query, try request.consistency()), .page(query.content, knownCount: knownCount))
   }
 
-  /// Keys that are named one by one, at one revision.
+  /// Reads individually listed keys at a single revision.
   private static func read(
     _ keys: [Bytes], _ request: Request
-  ) throws(ClientError) -> Route.Question {
-    let allowed: [Parameter] = [.keys, .consistency, .timeout]
+  ) throws(ClientError) -> Route.Action {
+    let allowed: [QueryParameter] = [.keys, .consistency, .timeout]
     guard request.parameters.names.allSatisfy({ name in allowed.contains { $0.name == name } })
     else { throw .badRequest("key can be combined only with consistency and timeout_ms") }
-    guard keys.count <= Limits.keysAtOnce else {
-      throw .exceeds("the number of keys in one read", Limits.keysAtOnce)
+    guard keys.count <= Limits.keysPerRead else {
+      throw .exceeds("the number of keys in one read", Limits.keysPerRead)
     }
     guard !keys.contains([]) else { throw .badRequest("a key must not be empty") }
-    return .ask(.examine(.keys(keys), try request.consistency()), .found)
+    return .submit(.examine(.keys(keys), try request.consistency()), .listedKeys)
   }
 
-  private static func delete(_ request: Request, _: Limits) throws(ClientError) -> Route.Question {
+  private static func delete(_ request: Request, _: Limits) throws(ClientError) -> Route.Action {
     let range = try request.range() ?? .all
     switch (range == .all, try request.parameters.flag(.all)) {
     case (true, true), (false, false): break
@@ -80,20 +81,22 @@ enum RangeRoutes {
   }
 }
 
-extension ReplyForm {
-  fileprivate static let found = ReplyForm(.read) { reply, response throws(ClientError) in
+extension ReplyRenderer {
+  fileprivate static let listedKeys = ReplyRenderer(.read) { reply, response throws(ClientError) in
     guard case .found(.keys(let found)) = reply else { throw .unexpectedReply }
     response.json.beginObject()
     response.json.writeMembers(of: found, .keysAndValues)
     response.json.endObject()
   }
 
-  /// - Parameter known: keys of the whole range, when an earlier page has counted them.
-  fileprivate static func page(_ content: RangeQuery.Content, known: UInt64?) -> ReplyForm {
-    ReplyForm(.read) { reply, response throws(ClientError) in
+  /// - Parameter knownCount: The number of keys in the whole range, if an earlier page counted
+  ///   them.
+  fileprivate static func page(_ content: RangeQuery.Content, knownCount: UInt64?) -> ReplyRenderer
+  {
+    ReplyRenderer(.read) { reply, response throws(ClientError) in
       let page = try reply.page()
       response.json.beginObject()
-      response.json.writeMembers(of: page, content, known: known)
+      response.json.writeMembers(of: page, content, knownCount: knownCount)
       response.json.endObject()
     }
   }

@@ -2,61 +2,62 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
 
-/// One thing that the API can be asked for, whole: how it is asked, what is made of the request,
-/// and how the answer looks. The page at `/`, OPTIONS, 405 and the tables of docs/reference/API.md
-/// follow from it.
+/// An API endpoint: its method, path, parameters and handler. The index at `/`, OPTIONS and 405
+/// responses, and the tables in docs/reference/API.md are generated from the routes.
 ///
-/// A class, so that a request carries one reference to it.
+/// A class, so that a request holds a single reference to it.
 final class Route: Sendable {
-  /// What the node is asked on a client's behalf, and how its replies are shown.
-  enum Question {
-    /// Answered once, within the request's time.
-    case ask(ClientRequest, ReplyForm)
-    /// The same for a write, under the request's `Idempotency-Key` and `If-Lock`.
-    case write(Command.Operation, ReplyForm)
-    /// Answered once, when something happens; given up when the client hangs up.
-    case wait(ClientRequest, ReplyForm)
-    /// Answered until one side ends it, a line each.
-    case follow(ClientRequest, LineForm)
-    /// Worked out in several steps, for as long as the client listens.
-    case run((HTTPServer) -> any AnswerSource)
+  /// The work to perform for a request, and how to render the replies.
+  enum Action {
+    /// A single call with one reply, bounded by the request's timeout.
+    case submit(ClientRequest, ReplyRenderer)
+    /// A write, subject to the request's `Idempotency-Key` and `If-Lock`.
+    case write(Command.Operation, ReplyRenderer)
+    /// Responds once, when a change occurs. Canceled if the client disconnects.
+    case longPoll(ClientRequest, ReplyRenderer)
+    /// Streams one line per reply until either side ends the watch.
+    case watch(ClientRequest, EventStreamRenderer)
+    /// A multi-step operation that runs while the client stays connected.
+    case run((HTTPServer) -> any ResponseSource)
   }
 
-  /// What becomes of a request.
+  /// How a route processes its requests.
   enum Handler: Sendable {
-    /// The node is asked. While too many requests wait for it, more are refused unread.
-    case asks(@Sendable (Request, Limits) throws(ClientError) -> Question)
-    /// The interface answers by itself, from what it has at hand.
-    case answers(Answerer)
+    /// Calls the node. At the in-flight limit, requests are rejected without being parsed.
+    case node(@Sendable (Request, Limits) throws(ClientError) -> Action)
+    /// Responds immediately from local state.
+    case local(LocalHandler)
     /// A snapshot is streamed from the node's disk.
-    case downloads(@Sendable (Request) throws(ClientError) -> SnapshotWish)
+    case download(@Sendable (Request) throws(ClientError) -> SnapshotReadRequest)
   }
 
-  typealias Answerer = @Sendable (Request, HTTPServer, inout Response) throws(ClientError) -> Void
+  typealias LocalHandler =
+    @Sendable (Request, HTTPServer, inout Response) throws(ClientError) -> Void
 
-  /// What the body of a request is, which decides how long it may be.
-  enum Body {
+  /// The kind of request body, which determines its size limit.
+  enum BodyKind {
     /// A JSON document, or nothing.
-    case document
+    case json
     /// The value of a key.
     case value
   }
 
-  let method: Method
-  /// `{key}` stands for the rest of the path, slashes included, any other name in braces for one
-  /// segment of it.
+  let method: RequestMethod
+  /// `{key}` matches the rest of the path, including slashes. Any other name in braces matches one
+  /// segment.
   let path: PathPattern
-  /// What it does: one line of Markdown, as the reference has it.
+  /// One line of Markdown for the API reference.
   let summary: String
-  let parameters: [Parameter]
-  let body: Body
-  /// Whether it heeds If-Match and If-None-Match.
-  let takesConditions: Bool
+  let parameters: [QueryParameter]
+  let body: BodyKind
+  /// Whether the route evaluates If-Match and If-None-Match.
+  let supportsPreconditions: Bool
   let handler: Handler
   let access: RequiredRole
 
   private init(
-    _ method: Method, _ path: String, _ summary: String, _ parameters: [Parameter], _ body: Body,
+    _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter],
+    _ body: BodyKind,
     conditions: Bool = false, _ access: RequiredRole, _ handler: Handler
   ) {
     self.access = access
@@ -65,40 +66,41 @@ final class Route: Sendable {
     self.summary = summary
     self.parameters = parameters
     self.body = body
-    takesConditions = conditions || self.path.endsWithKey
+    supportsPreconditions = conditions || self.path.endsWithKey
     self.handler = handler
   }
 
-  /// A route that asks the node; it takes `timeout_ms` beside its own parameters.
+  /// Creates a route that calls the node. It accepts `timeout_ms` in addition to `parameters`.
   convenience init(
-    _ method: Method, _ path: String, _ summary: String, _ parameters: [Parameter] = [],
-    body: Body = .document, conditions: Bool = false, for access: RequiredRole = .user,
-    asks question: @escaping @Sendable (Request, Limits) throws(ClientError) -> Question
+    _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter] = [],
+    body: BodyKind = .json, conditions: Bool = false, for access: RequiredRole = .user,
+    action makeAction: @escaping @Sendable (Request, Limits) throws(ClientError) -> Action
   ) {
     self.init(
       method, path, summary, parameters + [.timeout], body, conditions: conditions, access,
-      .asks(question))
+      .node(makeAction))
   }
 
   convenience init(
-    _ method: Method, _ path: String, _ summary: String, _ parameters: [Parameter] = [],
-    for access: RequiredRole? = nil, answers answer: @escaping Answerer
+    _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter] = [],
+    for access: RequiredRole? = nil, respond handler: @escaping LocalHandler
   ) {
-    let usual = method == .get ? RequiredRole.user : .root
+    let defaultRole = method == .get ? RequiredRole.user : .root
     self.init(
-      method, path, summary, parameters, .document, access ?? usual, .answers(answer))
+      method, path, summary, parameters, .json, access ?? defaultRole, .local(handler))
   }
 
   convenience init(
-    _ method: Method, _ path: String, _ summary: String, _ parameters: [Parameter] = [],
-    downloads wish: @escaping @Sendable (Request) throws(ClientError) -> SnapshotWish
+    _ method: RequestMethod, _ path: String, _ summary: String, _ parameters: [QueryParameter] = [],
+    download makeRequest: @escaping @Sendable (Request) throws(ClientError) -> SnapshotReadRequest
   ) {
-    self.init(method, path, summary, parameters, .document, .root, .downloads(wish))
+    self.init(method, path, summary, parameters, .json, .root, .download(makeRequest))
   }
 
-  /// For the audit log: the pattern, because a path may hold a session ID.
+  /// The route's name in the audit log. Uses the template, because the actual path may contain a
+  /// session ID.
   var name: String { "\(method.name) \(path)" }
 
   /// Whether requests of this route wait for the node.
-  var asksNode: Bool { if case .asks = handler { true } else { false } }
+  var submitsToNode: Bool { if case .node = handler { true } else { false } }
 }

@@ -1,60 +1,67 @@
 internal import BinaryCodec
 
-/// Which routes exist, and which one a request takes.
+/// The route table and request routing.
 enum Routes {
   static let table: [Route] =
     KeyRoutes.all + RangeRoutes.all + TransactionRoutes.all + WatchRoutes.all + LeaseRoutes.all
     + LockRoutes.all + ElectionRoutes.all + WebSessionRoutes.all + ClusterRoutes.all
     + EpochRoutes.all
-    + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + AddressRoutes.all + ServiceRoutes.all
-    + RightsRoutes.all + MomentRoutes.all + NodeRoutes.all + OpenAPIRoutes.all + EtcdRoutes.all
+    + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + VIPRoutes.all
+    + ServiceAddressRoutes.all
+    + AuthRoutes.all + RevisionTimeRoutes.all + NodeRoutes.all + OpenAPIRoutes.all + EtcdRoutes.all
 
-  /// Founding and recovery use these on nodes that have no leader, and so may not know the users.
+  /// Routes that the root certificate can always call. Bootstrap and recovery use them on nodes
+  /// that have no leader and may not have the user table.
   static let openToRootCertificate = [NodeRoutes.status, EpochRoutes.list, EpochRoutes.dismiss]
 
   /// Diagnosis and epoch dismissal need these on a restarted node that cannot catch up, so they
   /// accept the users in its snapshot.
-  static let openWhileRewound: Set = [
+  static let openDuringLogReplay: Set = [
     "GET /v1/status", "GET /v1/vip", "GET /v1/vip/history", "GET /v1/cluster/limits",
     "GET /v1/cluster/epochs", "GET /metrics",
   ]
 
   private static let keyPrefix: StaticString = "/v1/kv/"
 
-  /// The route of a request, and what its path names, still percent-encoded.
-  static func find(_ method: Method, _ path: Bytes) throws(Refusal) -> (Route, name: Bytes) {
-    // HEAD is answered as GET without its body (RFC 9110, section 9.3.2).
-    let wanted = method == .head ? Method.get : method
+  /// Returns the matching route and its path parameter, still percent-encoded.
+  static func find(_ method: RequestMethod, _ path: Bytes) throws(HTTPRejection) -> (
+    Route, name: Bytes
+  ) {
+    // HEAD is handled as GET without the response body (RFC 9110, section 9.3.2).
+    let wanted = method == .head ? RequestMethod.get : method
     let keyStart = keyPrefix.utf8CodeUnitCount
     if path.span.extracting(first: keyStart).isExactly(keyPrefix) {
       for route in KeyRoutes.all where route.method == wanted {
         if route.path.endsWithKey { return (route, path.dropFirst(keyStart)) }
-        if let name = route.path.name(in: path) { return (route, name) }
+        if let name = route.path.match(in: path) { return (route, name) }
       }
     } else {
       for route in table where route.method == wanted {
-        if let name = route.path.name(in: path) { return (route, name) }
+        if let name = route.path.match(in: path) { return (route, name) }
       }
     }
-    guard let allow = allowed(at: path) else { throw Refusal(.noSuchRoute(meant(by: path))) }
-    throw Refusal(.noSuchMethod(method.name, allow), allow: allow)
-  }
-
-  /// The path that was probably meant by one that has too many slashes, as it comes of joining an
-  /// address and a path; nil when there is none.
-  static func meant(by path: Bytes) -> String? {
-    var plain: [UInt8] = []
-    for segment in path.split(separator: UInt8(ascii: "/")) {
-      plain += [UInt8(ascii: "/")] + segment
+    guard let allow = allowedMethods(at: path) else {
+      throw HTTPRejection(.noSuchRoute(suggestedPath(for: path)))
     }
-    return allowed(at: plain[...]) == nil ? nil : String(decoding: plain, as: UTF8.self)
+    throw HTTPRejection(.noSuchMethod(method.name, allow), allow: allow)
   }
 
-  /// The methods that a path has, as the Allow header lists them; nil when it has none.
-  static func allowed(at path: Bytes) -> String? {
+  /// Returns `path` without redundant slashes if that matches a route, otherwise nil. Extra slashes
+  /// often come from joining a base URL and a path.
+  static func suggestedPath(for path: Bytes) -> String? {
+    var normalized: [UInt8] = []
+    for segment in path.split(separator: UInt8(ascii: "/")) {
+      normalized += [UInt8(ascii: "/")] + segment
+    }
+    return allowedMethods(at: normalized[...]) == nil
+      ? nil : String(decoding: normalized, as: UTF8.self)
+  }
+
+  /// Returns the value of the Allow header for a path, or nil if no route matches.
+  static func allowedMethods(at path: Bytes) -> String? {
     let isAny = path.elementsEqual("*".utf8)
     var methods: [String] = []
-    for route in table where isAny || route.path.name(in: path) != nil {
+    for route in table where isAny || route.path.match(in: path) != nil {
       let more = route.method == .get ? ["GET", "HEAD"] : [route.method.name]
       for method in more where !methods.contains(method) { methods.append(method) }
     }

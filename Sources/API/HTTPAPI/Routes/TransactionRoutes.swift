@@ -2,7 +2,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// Several keys at once, and the history of all.
+/// Routes for transactions, compaction and raising the revision.
 enum TransactionRoutes {
   static let all = [
     Route(.post, "/v1/txn", "runs a transaction") { request, limits throws(ClientError) in
@@ -33,8 +33,9 @@ enum TransactionRoutes {
   ]
 }
 
-extension ReplyForm {
-  fileprivate static let transaction = ReplyForm(.write) { reply, response throws(ClientError) in
+extension ReplyRenderer {
+  fileprivate static let transaction = ReplyRenderer(.write) {
+    reply, response throws(ClientError) in
     let result = try reply.result()
     guard case .transaction(let transaction) = result.outcome else { throw .unexpectedReply }
     response.json.beginObject()
@@ -43,7 +44,7 @@ extension ReplyForm {
     response.json.endObject()
   }
 
-  fileprivate static let compacted = ReplyForm(.other) { reply, response throws(ClientError) in
+  fileprivate static let compacted = ReplyRenderer(.other) { reply, response throws(ClientError) in
     let revision = try reply.result().revision
     response.json.beginObject()
     response.json.member("revision", revision.number)

@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// Changes as they happen.
+/// The route that streams key changes.
 enum WatchRoutes {
   static let all = [
     Route(
@@ -14,17 +14,17 @@ enum WatchRoutes {
       """,
       [
         .key, .prefix, .start, .end, .from, .prev, .putsOnly, .deletesOnly, .progress,
-      ], asks: watch)
+      ], action: watch)
   ]
 
-  private static func watch(_ request: Request, _: Limits) throws(ClientError) -> Route.Question {
+  private static func watch(_ request: Request, _: Limits) throws(ClientError) -> Route.Action {
     let parameters = request.parameters
     let (puts, deletes) = (try parameters.flag(.putsOnly), try parameters.flag(.deletesOnly))
     guard !puts || !deletes else {
       throw .badRequest("specify puts_only or deletes_only, not both")
     }
-    // A browser that comes back says what it has seen; the address still says where it began.
-    let seen = request.fields.reservations?.lastEvent
+    // A reconnecting browser reuses its original URL, so Last-Event-ID overrides `from_revision`.
+    let seen = request.fields.options?.lastEventID
     let start = try parameters.revision(.from)
     let from = seen?.next ?? start
     guard from.map({ $0.number > 0 }) ?? true else {
@@ -35,7 +35,7 @@ enum WatchRoutes {
       wantsPrevious: try parameters.flag(.prev),
       progress: try parameters.number(.progress, atMost: .max).map { max($0, 100) })
     let events = request.fields.accepts.prefersEvents
-    return .follow(.watch(query), LineForm(events ? .events : .lines, lines))
+    return .watch(.watch(query), EventStreamRenderer(events ? .events : .ndjson, lines))
   }
 
   private static func range(of request: Request) throws(ClientError) -> KeyRange {
@@ -46,7 +46,8 @@ enum WatchRoutes {
     return .key(key)
   }
 
-  private static let lines: LineForm.Renderer = { reply, document throws(ClientError) in
+  private static let lines: EventStreamRenderer.RenderFunction = {
+    reply, document throws(ClientError) in
     switch reply {
     case .watching(let revision):
       document(revision) { json in
@@ -64,7 +65,8 @@ enum WatchRoutes {
       }
     case .changes(let revisions):
       for change in revisions {
-        // A browser must not take a revision for seen before it has all of it.
+        // A partial revision gets no event ID, so that a reconnecting browser does not skip the
+        // rest of it.
         document(change.isPart ? nil : change.revision) { $0.write(change) }
       }
     case .written, .range, .transferred, .snapshotTaken, .status, .membership, .levelRaised,

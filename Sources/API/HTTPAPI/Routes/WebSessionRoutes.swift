@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// Web sessions; see `WebSessionService`.
+/// Routes for web sessions, backed by `WebSessionService`.
 enum WebSessionRoutes {
   private static let root = "/v1/websessions"
 
@@ -13,44 +13,44 @@ enum WebSessionRoutes {
       """
       `{"ttl":"30m","user":"ann","value":"…"}` (all optional) creates a web session; its \
       unguessable `id` suits a cookie
-      """, asks: create),
+      """, action: create),
     Route(
       .get, root + "/{id}",
       "returns `id`, `user`, `value` and `revision`, and resets the idle timeout (`ttl`)",
-      asks: read),
+      action: read),
     Route(
       .put, root + "/{id}",
       """
       `{"value":"…"}` replaces the value and resets the idle timeout; accepts `If-Match: REVISION`
       """,
-      conditions: true, asks: change),
-    Route(.delete, root + "/{id}", "deletes the session (logout)", asks: end),
+      conditions: true, action: change),
+    Route(.delete, root + "/{id}", "deletes the session (logout)", action: end),
     Route(
       .delete, root, #"deletes all sessions of a `user`: `{"ended":3,"revision":9}`"#, [.user],
-      asks: endAll),
+      action: endAll),
   ]
 
   private static func create(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
-    let wish = try LeaseWish(
-      request.body, taking: [.ttl, .user, .value], timeToLive: Limits.sessionMilliseconds,
+  ) throws(ClientError) -> Route.Action {
+    let body = try LeaseRequestBody(
+      request.body, allowing: [.ttl, .user, .value], timeToLive: Limits.sessionMilliseconds,
       limits)
     return try request.serve(limits) {
       WebSessionService($0, request.writeOptions)
-        .create(user: wish.user, value: wish.value, timeToLive: wish.timeToLive, $1)
+        .create(user: body.user, value: body.value, timeToLive: body.timeToLive, $1)
     } render: { session, response in
       response.json.beginObject()
       response.json.member("id", data: session.id)
       response.json.member("revision", session.revision.number)
-      response.json.member("ttl_ms", wish.timeToLive)
+      response.json.member("ttl_ms", body.timeToLive)
       response.json.endObject()
     }
   }
 
   private static func read(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
+  ) throws(ClientError) -> Route.Action {
     try request.serve(limits) {
       WebSessionService($0, request.writeOptions).read(request.key, $1)
     } render: { session, response in
@@ -61,8 +61,8 @@ enum WebSessionRoutes {
 
   private static func change(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
-    let value = try LeaseWish(request.body, taking: [.value], limits).value
+  ) throws(ClientError) -> Route.Action {
+    let value = try LeaseRequestBody(request.body, allowing: [.value], limits).value
     let expected: Revision?
     switch request.fields.condition {
     case nil, .exists: expected = nil
@@ -81,7 +81,7 @@ enum WebSessionRoutes {
         response.json.member("revision", revision.number)
         response.json.endObject()
       case .conflict(let current):
-        response.refuse(Refusal(.sessionChanged)) { json in
+        response.reject(HTTPRejection(.sessionChanged)) { json in
           json.name("current")
           json.write(current)
         }
@@ -91,30 +91,30 @@ enum WebSessionRoutes {
 
   private static func end(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
+  ) throws(ClientError) -> Route.Action {
     try request.serve(limits) {
       WebSessionService($0, request.writeOptions).end(request.key, $1)
-    } render: { ending, response in
-      response.json.write(ending)
+    } render: { result, response in
+      response.json.write(result)
     }
   }
 
   private static func endAll(
     _ request: Request, _ limits: Limits
-  ) throws(ClientError) -> Route.Question {
+  ) throws(ClientError) -> Route.Action {
     guard let user = request.parameters[.user], !user.isEmpty else {
       throw .badRequest("specify the user whose sessions to delete with user=NAME")
     }
     return try request.serve(limits) {
       WebSessionService($0, request.writeOptions).endAll(of: user, $1)
-    } render: { ending, response in
-      response.json.write(ending)
+    } render: { result, response in
+      response.json.write(result)
     }
   }
 }
 
-extension Parameter {
-  fileprivate static let user = Parameter("user", "the sessions' owner")
+extension QueryParameter {
+  fileprivate static let user = QueryParameter("user", "the sessions' owner")
 }
 
 extension JSONWriter {
@@ -127,10 +127,10 @@ extension JSONWriter {
     endObject()
   }
 
-  fileprivate mutating func write(_ ending: WebSessionService.Ending) {
+  fileprivate mutating func write(_ result: WebSessionService.DeletionResult) {
     beginObject()
-    member("ended", UInt64(ending.count))
-    member("revision", ending.revision.number)
+    member("ended", UInt64(result.count))
+    member("revision", result.revision.number)
     endObject()
   }
 }

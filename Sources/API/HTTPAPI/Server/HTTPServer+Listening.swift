@@ -2,75 +2,76 @@ package import NIOCore
 internal import NIOPosix
 
 extension HTTPServer {
-  /// Listens on an address of this node until `drain`. Completes with the address as bound, or with
-  /// the bind's error, as EADDRINUSE when another process has it.
+  /// Listens on a local address until `drain` is called. Completes with the bound address, or with
+  /// the bind error, such as EADDRINUSE.
   package func listen(on address: SocketAddress) -> EventLoopFuture<SocketAddress> {
     bind(Listener(), to: address)
   }
 
-  /// Serves a connection that no listener accepted, as one in memory.
+  /// Serves a channel that no listener accepted, such as an in-memory one.
   package func serve(_ channel: any Channel) throws {
     let listener = Listener()
     listeners.append(listener)
     try adopt(channel, by: listener)
   }
 
-  /// Connections of all listeners.
-  package var connectionCount: Int { gauges.connections }
+  /// The number of open connections across all listeners.
+  package var connectionCount: Int { metrics.connections }
 
-  /// Ends the connections that anybody can read, each once what is under way is answered.
-  package func endPlainConnections() {
+  /// Closes each unencrypted connection once its in-flight requests are complete.
+  package func closePlaintextConnections() {
     for listener in listeners {
       for connection in Array(listener.connections.values) where !connection.isEncrypted {
-        connection.endPlain()
+        connection.closePlaintext()
       }
     }
   }
 
-  /// Stops: accepts no connection, answers what is under way with `Connection: close`, and
-  /// completes when every connection is closed; those left after `patience` are reset.
-  package func drain(within patience: TimeAmount) -> EventLoopFuture<Void> {
+  /// Shuts down gracefully: stops accepting, finishes in-flight requests with `Connection: close`,
+  /// and completes when every connection is closed. Connections still open after `timeout` are
+  /// reset.
+  package func drain(within timeout: TimeAmount) -> EventLoopFuture<Void> {
     if let drained { return drained.futureResult }
     let promise = loop.makePromise(of: Void.self)
     drained = promise
     isDraining = true
-    refuseAll()
+    flushDelayedRejections()
     for listener in listeners {
       listener.close()
       for connection in Array(listener.connections.values) { connection.drain() }
     }
-    guard gauges.connections > 0 else {
+    guard metrics.connections > 0 else {
       finishDraining()
       return promise.futureResult
     }
-    let this = NIOLoopBound(self, eventLoop: loop)
-    let cutoff = loop.scheduleTask(in: patience) {
-      for listener in this.value.listeners { listener.resetConnections() }
+    let loopBound = NIOLoopBound(self, eventLoop: loop)
+    let resetTimer = loop.scheduleTask(in: timeout) {
+      for listener in loopBound.value.listeners { listener.resetConnections() }
     }
-    promise.futureResult.whenComplete { _ in cutoff.cancel() }
+    promise.futureResult.whenComplete { _ in resetTimer.cancel() }
     return promise.futureResult
   }
 
   func finishDraining() {
-    stopClock()
+    stopSweepTimer()
     drained?.succeed()
   }
 
-  /// SO_REUSEADDR, so that a restarted node need not wait for old connections to leave TIME_WAIT;
-  /// never SO_REUSEPORT: the kernel must let exactly one process have the cluster's address.
+  /// Binds with SO_REUSEADDR, so that a restarted node need not wait for old connections to leave
+  /// TIME_WAIT. SO_REUSEPORT must not be set: only one process may bind the virtual IP.
   ///
-  /// - Parameter inAdvance: whether this node need not have the address yet.
+  /// - Parameter freeBind: Whether to allow binding an address that this host does not have yet.
   func bind(
-    _ listener: Listener, to address: SocketAddress, inAdvance: Bool = false
+    _ listener: Listener, to address: SocketAddress, freeBind: Bool = false
   ) -> EventLoopFuture<SocketAddress> {
     listeners.append(listener)
-    listener.holdsNames = names.hold(on: address)
-    let this = NIOLoopBound((self, listener), eventLoop: loop)
+    listener.validatesHost = names.isEnforced(on: address)
+    let loopBound = NIOLoopBound((self, listener), eventLoop: loop)
     let promise = loop.makePromise(of: SocketAddress.self)
     var bootstrap = ServerBootstrap(group: loop)
       .serverChannelOption(.backlog, value: 1024)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-    if inAdvance { bootstrap = bootstrap.serverChannelOption(.freeBind(address), value: 1) }
+    if freeBind { bootstrap = bootstrap.serverChannelOption(.freeBind(address), value: 1) }
     bootstrap
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
       .childChannelOption(.allowRemoteHalfClosure, value: true)
@@ -79,7 +80,7 @@ extension HTTPServer {
       )
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          try this.value.0.adopt(channel, by: this.value.1)
+          try loopBound.value.0.adopt(channel, by: loopBound.value.1)
         }
       }
       .bind(to: address)

@@ -1,19 +1,20 @@
 internal import Glibc
 package import NIOCore
 
-/// Hears of connections through the cluster's addresses, which a successor must know to tell their
-/// clients that the address has moved. On the server's event loop.
-package protocol VirtualConnectionWatcher: AnyObject {
+/// Observes connections to the virtual IP. The next holder needs them to notify their clients that
+/// the address has moved. Called on the server's event loop.
+package protocol VIPConnectionObserver: AnyObject {
   /// A client has connected; `closed` with the same addresses follows.
   func opened(local: SocketAddress, remote: SocketAddress)
   func closed(local: SocketAddress, remote: SocketAddress)
 }
 
-/// The cluster's address: bound when it is taken, where the bind itself decides who has it
-/// (loopback), or bound in advance, where something else does and a bind would cost time.
+/// Listening on the virtual IP. In loopback mode the bind itself provides mutual exclusion, so the
+/// address is bound when it is acquired. In other modes it is bound in advance to speed up
+/// failover.
 extension HTTPServer {
-  /// Listens on the cluster's address, which this node now holds. Fails with EADDRINUSE while the
-  /// holder before has not let it go: try again soon.
+  /// Listens on the virtual IP, which this node now holds. Fails with EADDRINUSE until the previous
+  /// holder has released it; the caller should retry.
   package func openVirtualAddress(_ address: SocketAddress) -> EventLoopFuture<Void> {
     precondition(virtualListeners.isEmpty, "HTTPServer: the virtual address is open already")
     let listener = Listener()
@@ -26,9 +27,8 @@ extension HTTPServer {
     return bound.map { _ in }
   }
 
-  /// Gives the cluster's address up: closes its socket and resets every connection that came
-  /// through it, so that clients look for the new holder at once (pitfall 65). Done when this
-  /// returns.
+  /// Synchronously closes the virtual IP's socket and resets all of its connections, so that
+  /// clients reconnect to the new holder immediately (pitfall 65).
   package func closeVirtualAddress() {
     let closed = virtualListeners
     virtualListeners = []
@@ -39,8 +39,8 @@ extension HTTPServer {
     }
   }
 
-  /// Listens on addresses that this node may come to hold; until `admitToVirtualAddress`, whoever
-  /// connects is reset. Completes when all are bound.
+  /// Binds addresses that this node may hold later. Incoming connections are reset until
+  /// `admitToVirtualAddress` is called. Completes when all addresses are bound.
   package func standBy(on addresses: [SocketAddress]) -> EventLoopFuture<Void> {
     precondition(virtualListeners.isEmpty, "HTTPServer: stands by already")
     let bound = addresses.map { address in
@@ -48,18 +48,18 @@ extension HTTPServer {
       listener.isAdmitting = false
       listener.isVirtual = true
       virtualListeners.append(listener)
-      return bind(listener, to: address, inAdvance: true).map { _ in }
+      return bind(listener, to: address, freeBind: true).map { _ in }
     }
     return EventLoopFuture.andAllSucceed(bound, on: loop)
   }
 
-  /// From now on this node holds the addresses that it stood by on.
+  /// Starts serving connections on the addresses that `standBy` bound.
   package func admitToVirtualAddress() {
     for listener in virtualListeners { listener.isAdmitting = true }
   }
 
-  /// Resets every connection that came through the cluster's addresses, and goes on listening for
-  /// the next time (pitfall 65). Done when this returns.
+  /// Synchronously resets all connections to the virtual IP, but keeps the listeners bound for the
+  /// next acquisition (pitfall 65).
   package func resetVirtualAddress() {
     for listener in virtualListeners {
       listener.isAdmitting = false
@@ -67,7 +67,7 @@ extension HTTPServer {
     }
   }
 
-  /// Whether the cluster's address is bound here, or being bound.
+  /// Whether a listener on the virtual IP is serving connections or being bound to do so.
   package var holdsVirtualAddress: Bool { virtualListeners.contains(where: \.isAdmitting) }
 }
 

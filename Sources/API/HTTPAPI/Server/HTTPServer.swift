@@ -4,46 +4,47 @@ internal import Glibc
 internal import LoopEnvironment
 package import NIOCore
 
-/// The HTTP interface of a node, on one event loop: listeners, connections, and what they share.
+/// A node's HTTP server: its listeners, connections and their shared state.
 ///
-/// Everything here is called on that event loop.
+/// Confined to a single event loop.
 package final class HTTPServer {
   package let limits: Limits
-  let names: HostNames
-  let port: any RequestPort
+  let names: AllowedHosts
+  let port: any HTTPNodeDelegate
   package let services: Services
   let loop: any EventLoop
 
   var writer = ResponseWriter()
-  let gauges = Gauges()
-  /// Grows by one every `Limits.tickMilliseconds`; all time limits of connections count in it.
+  let metrics = HTTPServerMetrics()
+  /// Incremented every `Limits.tickMilliseconds`. All connection timeouts are measured in these
+  /// ticks.
   private(set) var tick: UInt64 = 0
-  private var clock: RepeatedTask?
-  private var dirty: [ClientConnection] = []
-  private var refusals = RefusalLine()
-  private var isRationing = false
+  private var sweepTimer: RepeatedTask?
+  private var connectionsToFlush: [ClientConnection] = []
+  private var rejections = RejectionThrottle()
+  private var isThrottling = false
 
   var listeners: [Listener] = []
-  /// Of the cluster's address: bound while it is held, or bound in advance and admitting then.
+  /// The listeners on the virtual IP. They serve connections only while this node holds it.
   var virtualListeners: [Listener] = []
-  /// Adds the handlers that answer a client who speaks HTTP/2; nil: nobody does.
-  /// It gets the name in the client's certificate.
+  /// Installs the HTTP/2 handlers on a channel, given the client's certificate credential. Nil
+  /// disables HTTP/2.
   package var serveHTTP2: ((any Channel, Credential?) throws -> Void)?
-  /// Nil: connections are plain.
+  /// Nil if TLS is disabled.
   package var security: (any ClientSecurity)?
   /// The settings that a joining node inherits, by their keys in node.yaml.
   package var sharedSettings: [(key: String, value: String)] = []
-  /// Answers `/v3`; nil: nobody does.
-  package weak var documents: (any DocumentAPI)?
-  /// Nil: nobody wants to know.
-  package weak var virtualConnectionWatcher: (any VirtualConnectionWatcher)?
+  /// Serves `/v3`. Nil disables the gateway.
+  package weak var etcdGateway: (any JSONGateway)?
+  package weak var vipConnectionObserver: (any VIPConnectionObserver)?
   var isDraining = false
   var drained: EventLoopPromise<Void>?
 
-  /// - Parameter services: of the same node as `port`, on `loop`.
+  /// - Parameter services: Must belong to the same node as `port` and run on `loop`.
   package init(
-    on loop: any EventLoop, port: any RequestPort, services: Services, limits: Limits = Limits(),
-    names: HostNames = HostNames()
+    on loop: any EventLoop, port: any HTTPNodeDelegate, services: Services,
+    limits: Limits = Limits(),
+    names: AllowedHosts = AllowedHosts()
   ) {
     self.services = services
     self.names = names
@@ -54,107 +55,108 @@ package final class HTTPServer {
 
   /// For a node without users or an audit log.
   package convenience init(
-    on loop: any EventLoop, port: any RequestPort & CallPort, limits: Limits = Limits(),
-    names: HostNames = HostNames()
+    on loop: any EventLoop, port: any HTTPNodeDelegate & ClientCallPort, limits: Limits = Limits(),
+    names: AllowedHosts = AllowedHosts()
   ) {
     let services = Services(port: port, environment: EventLoopEnvironment(loop))
     self.init(on: loop, port: port, services: services, limits: limits, names: names)
   }
 
-  /// Starts the clock of the time limits. `drain` stops it.
+  /// Starts the periodic timeout sweep. `drain` stops it.
   package func start() {
-    let this = NIOLoopBound(self, eventLoop: loop)
+    let loopBound = NIOLoopBound(self, eventLoop: loop)
     let period = TimeAmount.milliseconds(limits.tickMilliseconds)
-    clock = loop.scheduleRepeatedTask(initialDelay: period, delay: period) { _ in
-      this.value.sweep()
+    sweepTimer = loop.scheduleRepeatedTask(initialDelay: period, delay: period) { _ in
+      loopBound.value.sweep()
     }
   }
 
-  func stopClock() {
-    clock?.cancel()
-    clock = nil
+  func stopSweepTimer() {
+    sweepTimer?.cancel()
+    sweepTimer = nil
   }
 
-  /// One tick: checks every connection's time limits.
+  /// Advances the tick and checks every connection's timeouts.
   func sweep() {
     tick += 1
     for listener in listeners {
-      for connection in Array(listener.connections.values) { connection.check(at: tick) }
+      for connection in Array(listener.connections.values) { connection.checkTimeouts(at: tick) }
     }
   }
 
-  /// Builds the pipeline of a connection that `listener` accepted, or answers that there are too
-  /// many.
+  /// Builds the pipeline for a connection that `listener` accepted, or rejects it at the connection
+  /// limit.
   func adopt(_ channel: any Channel, by listener: Listener) throws {
     if !listener.isAdmitting {
-      // It slipped in between the last reset and the closing of its way: it must not linger here.
+      // The connection arrived after the last reset but before the address was removed, so reset it
+      // too.
       if let socket = channel as? any SocketOptionProvider {
         socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in }
       }
       throw ChannelError.ioOnClosedChannel
     }
-    guard gauges.connections < limits.connections, !isDraining, !listener.isClosed else {
-      gauges.connectionsRefused += 1
-      guard gauges.connectionsLeaving < limits.connectionsLeaving else {
+    guard metrics.connections < limits.connections, !isDraining, !listener.isClosed else {
+      metrics.connectionsRefused += 1
+      guard metrics.lingeringConnections < limits.lingeringConnections else {
         throw ChannelError.ioOnClosedChannel
       }
-      try channel.pipeline.syncOperations.addHandler(RefusingHandler(self))
+      try channel.pipeline.syncOperations.addHandler(ConnectionLimitHandler(self))
       return
     }
     let connection = ClientConnection(self, listener)
     if let security {
-      try channel.pipeline.syncOperations.addHandler(EncryptionDetector(security, connection))
+      try channel.pipeline.syncOperations.addHandler(TLSDetector(security, connection))
     }
     try channel.pipeline.syncOperations.addHandler(connection)
   }
 
-  /// Sends what `connection` has gathered at the end of this turn: one write a connection, however
-  /// many answers the turn brought.
+  /// Flushes `connection` at the end of this event-loop iteration, so that all of its responses go
+  /// out in one write.
   func flushLater(_ connection: ClientConnection) {
-    dirty.append(connection)
-    guard dirty.count == 1 else { return }
-    let this = NIOLoopBound(self, eventLoop: loop)
-    loop.execute { this.value.flush() }
+    connectionsToFlush.append(connection)
+    guard connectionsToFlush.count == 1 else { return }
+    let loopBound = NIOLoopBound(self, eventLoop: loop)
+    loop.execute { loopBound.value.flush() }
   }
 
   private func flush() {
-    let connections = dirty
-    dirty.removeAll(keepingCapacity: true)
+    let connections = connectionsToFlush
+    connectionsToFlush.removeAll(keepingCapacity: true)
     for connection in connections { connection.flush() }
   }
 
-  /// Whether a refusal for lack of room may leave now; otherwise `connection` is told when.
-  func mayRefuse(_ connection: ClientConnection) -> Bool {
-    if !isRationing {
-      isRationing = true
-      ration()
+  /// Returns whether an overload rejection may be sent now. If not, queues `connection` and calls
+  /// its `sendDelayedRejection` later.
+  func mayReject(_ connection: ClientConnection) -> Bool {
+    if !isThrottling {
+      isThrottling = true
+      scheduleThrottleInterval()
     }
-    if refusals.admits(limits.refusalPace) || isDraining { return true }
-    refusals.append(connection)
-    gauges.refusalsWaiting = refusals.count
+    if rejections.tryAcquire(limits.rejectionRate) || isDraining { return true }
+    rejections.append(connection)
+    metrics.rejectionsWaiting = rejections.count
     return false
   }
 
-  private func ration() {
-    let this = NIOLoopBound(self, eventLoop: loop)
-    loop.scheduleTask(in: RefusalLine.slice) { this.value.passSlice() }
+  private func scheduleThrottleInterval() {
+    let loopBound = NIOLoopBound(self, eventLoop: loop)
+    loop.scheduleTask(in: RejectionThrottle.interval) { loopBound.value.throttleIntervalElapsed() }
   }
 
-  private func passSlice() {
-    isRationing = !refusals.isIdle
-    let due = refusals.nextTurn(limits.refusalPace)
-    gauges.refusalsWaiting = refusals.count
-    for connection in due { connection.refuseNow() }
-    if isRationing { ration() }
+  private func throttleIntervalElapsed() {
+    isThrottling = !rejections.isIdle
+    let due = rejections.advanceInterval(limits.rejectionRate)
+    metrics.rejectionsWaiting = rejections.count
+    for connection in due { connection.sendDelayedRejection() }
+    if isThrottling { scheduleThrottleInterval() }
   }
 
-  /// Nobody waits for a refusal any more.
-  func refuseAll() {
-    for connection in refusals.removeAll() { connection.refuseNow() }
+  func flushDelayedRejections() {
+    for connection in rejections.removeAll() { connection.sendDelayedRejection() }
   }
 
   func connectionClosed() {
-    gauges.connections -= 1
-    if isDraining, gauges.connections == 0 { finishDraining() }
+    metrics.connections -= 1
+    if isDraining, metrics.connections == 0 { finishDraining() }
   }
 }

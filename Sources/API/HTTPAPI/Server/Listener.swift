@@ -3,18 +3,18 @@ internal import NIOCore
 /// One listening socket and the connections that were accepted through it.
 final class Listener {
   var channel: (any Channel)?
-  /// Keyed by identity; the order does not matter to anyone.
+  /// Nothing depends on the iteration order of this dictionary.
   var connections: [ObjectIdentifier: ClientConnection] = [:]
-  /// Whether it is one of the cluster's addresses.
+  /// Whether the listener is bound to the cluster's virtual IP.
   var isVirtual = false
-  /// Whether requests must come under a name of this node.
-  var holdsNames = false
-  /// Whether those who connect are served; else they are reset.
+  /// Whether the Host header must be one of this node's allowed names.
+  var validatesHost = false
+  /// Whether new connections are served. If false, they are reset.
   var isAdmitting = true
-  /// Set when it was closed before its bind had completed.
+  /// Checked when the bind completes, in case the listener was closed in the meantime.
   private(set) var isClosed = false
 
-  /// Accepts nothing more. The socket is closed when this returns.
+  /// Stops accepting connections and closes the socket synchronously.
   func close() {
     isClosed = true
     channel?.close(promise: nil)

@@ -4,48 +4,50 @@ internal import ClientServices
 internal import Determinism
 internal import JSONText
 
-/// A line for the leader of an election, and for each that follows.
-final class ElectionResponse: AnswerSource {
+/// Streams one line for an election's current leader and one for each later change.
+final class ElectionResponse: ResponseSource {
   private let request: Request
   private let server: HTTPServer
   private let duration: TimeSpan?
-  private let form: LineForm
+  private let renderer: EventStreamRenderer
   private var context: RequestContext?
   private var observer: ElectionObserver?
-  private var hasBegun = false
+  private var hasStarted = false
 
-  let endsWithInput = true
+  let endsOnHalfClose = true
 
   init(_ request: Request, on server: HTTPServer, duration: TimeSpan?) {
     (self.request, self.server, self.duration) = (request, server, duration)
-    form = LineForm(request.fields.accepts.prefersEvents ? .events : .lines) { _, _ in }
+    renderer = EventStreamRenderer(request.fields.accepts.prefersEvents ? .events : .ndjson) {
+      _, _ in
+    }
   }
 
-  func next(for connection: any PieceTaker) {
+  func next(for connection: any ResponseChunkReceiver) {
     if context == nil {
       let context = request.newContext(on: server, timeout: duration)
       self.context = context
       observer = ElectionObserver(request.queue, .init(duration: duration), in: context)
     }
-    observer?.next { connection.take(self.piece(of: $0)) }
+    observer?.next { connection.receive(self.chunk(of: $0)) }
   }
 
   func stop() { context?.end() }
 
-  private func piece(of event: ElectionObserver.Event) -> AnswerPiece {
+  private func chunk(of event: ElectionObserver.Event) -> ResponseChunk {
     switch event {
-    case .ended(let error): return form.end(error, hasBegun: hasBegun)
+    case .ended(let error): return renderer.end(error, hasStarted: hasStarted)
     case .changes(let changes):
       let lines = changes.flatMap { change in
-        form.line(change.revision) { $0.writeLeader(change.leader, of: request.key) }
+        renderer.line(change.revision) { $0.writeLeader(change.leader, of: request.key) }
       }
-      return form.piece(lines[...], server.port.stamp, hasBegun: &hasBegun)
+      return renderer.chunk(lines[...], server.port.header, hasStarted: &hasStarted)
     }
   }
 }
 
 extension JSONWriter {
-  /// Without a leader the members are null.
+  /// Writes an election's leader. Without one, `value`, `token` and `lease` are null.
   mutating func writeLeader(_ leader: KeyValue?, of name: Bytes) {
     beginObject()
     member("name", data: name)

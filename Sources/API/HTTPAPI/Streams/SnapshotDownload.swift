@@ -1,70 +1,71 @@
 internal import ClientProtocol
 internal import RaftTypes
 
-/// The file of a snapshot, read from the node's disk.
-final class SnapshotDownload: AnswerSource, SnapshotTaker {
+/// Streams a snapshot file from the node's disk.
+final class SnapshotDownload: ResponseSource, SnapshotChunkReceiver {
   private let request: Request
   private let server: HTTPServer
-  /// What is read next; names the file once the first piece has come.
-  private var wish: SnapshotWish
-  /// Bytes still owed; nil until the first piece has told.
-  private var left: UInt64?
-  /// Counted among the downloads.
+  /// The next read. After the first chunk, it is pinned to that chunk's snapshot.
+  private var readRequest: SnapshotReadRequest
+  /// Nil until the first chunk reports the file size.
+  private var remainingBytes: UInt64?
+  /// Whether this download counts toward the concurrent download limit.
   private var isAdmitted = false
-  /// Whoever waits for the piece that is being read.
-  private var connection: (any PieceTaker)?
+  /// The connection that is waiting for the chunk being read.
+  private var connection: (any ResponseChunkReceiver)?
 
-  let endsWithInput = false
+  let endsOnHalfClose = false
 
-  init(_ wish: SnapshotWish, for request: Request, from server: HTTPServer) {
+  init(_ readRequest: SnapshotReadRequest, for request: Request, from server: HTTPServer) {
     self.request = request
-    self.wish = wish
-    self.wish.count = server.limits.snapshotPiece
+    self.readRequest = readRequest
+    self.readRequest.count = server.limits.snapshotChunk
     self.server = server
   }
 
-  func next(for connection: any PieceTaker) {
+  func next(for connection: any ResponseChunkReceiver) {
     if let denial = request.denial(on: server) {
-      return connection.take(left == nil ? .instead(.refusal(Refusal(denial))) : .broken)
+      return connection.receive(
+        remainingBytes == nil ? .complete(.rejection(HTTPRejection(denial))) : .aborted)
     }
     if !isAdmitted {
-      guard server.gauges.downloads < server.limits.downloads else {
-        return connection.take(.instead(.refusal(.tooManyDownloads)))
+      guard server.metrics.downloads < server.limits.downloads else {
+        return connection.receive(.complete(.rejection(.tooManyDownloads)))
       }
       isAdmitted = true
-      server.gauges.downloads += 1
+      server.metrics.downloads += 1
     }
     self.connection = connection
-    server.port.read(wish, for: self)
+    server.port.read(readRequest, for: self)
   }
 
   func stop() {
     connection = nil
-    if isAdmitted { server.gauges.downloads -= 1 }
+    if isAdmitted { server.metrics.downloads -= 1 }
   }
 
-  func take(_ piece: SnapshotPiece?) {
-    // Nil: the client has left while its piece was being read.
+  func receive(_ chunk: SnapshotFileChunk?) {
+    // The client may have disconnected during the read.
     guard let connection else { return }
     self.connection = nil
-    connection.take(next(piece))
+    connection.receive(next(chunk))
   }
 
-  private func next(_ read: SnapshotPiece?) -> AnswerPiece {
-    let isFirst = left == nil
-    guard let piece = read, wish.offset <= piece.size else {
-      return isFirst ? .instead(.refusal(.noSuchSnapshot)) : .broken
+  private func next(_ read: SnapshotFileChunk?) -> ResponseChunk {
+    let isFirst = remainingBytes == nil
+    guard let chunk = read, readRequest.offset <= chunk.size else {
+      return isFirst ? .complete(.rejection(.noSuchSnapshot)) : .aborted
     }
-    let owed = left ?? piece.size - wish.offset
-    let bytes = piece.bytes.prefix(Int(clamping: owed))
-    guard !bytes.isEmpty || owed == 0 else { return .broken }
-    wish.position = piece.position
-    wish.offset += UInt64(bytes.count)
-    left = owed - UInt64(bytes.count)
+    let remaining = remainingBytes ?? chunk.size - readRequest.offset
+    let bytes = chunk.bytes.prefix(Int(clamping: remaining))
+    guard !bytes.isEmpty || remaining == 0 else { return .aborted }
+    readRequest.position = chunk.position
+    readRequest.offset += UInt64(bytes.count)
+    remainingBytes = remaining - UInt64(bytes.count)
     guard isFirst else { return .more(bytes) }
-    var head = ResponseHead(stamp: server.port.stamp)
+    var head = ResponseHead(header: server.port.header)
     head.content = .bytes
-    head.snapshot = (piece.position, piece.size)
-    return .begin(head, length: Int(clamping: owed), bytes)
+    head.snapshot = (chunk.position, chunk.size)
+    return .begin(head, length: Int(clamping: remaining), bytes)
   }
 }

@@ -3,57 +3,60 @@ internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
 
-/// The response to a watch, a line for each event; or to a wait for one change.
-final class WatchResponse: AnswerSource {
-  enum Form {
-    case once(ReplyForm)
-    case lines(LineForm)
+/// The response to a watch (one line per event) or to a long poll for one change.
+final class WatchResponse: ResponseSource {
+  enum Mode {
+    case once(ReplyRenderer)
+    case lines(EventStreamRenderer)
   }
 
-  private let asked: ClientRequest
-  private let form: Form
+  private let clientRequest: ClientRequest
+  private let mode: Mode
   private let request: Request
   private let server: HTTPServer
   private let options: WatchSubscription.Options
   private var context: RequestContext?
   private var watch: WatchSubscription?
-  private var hasBegun = false
+  private var hasStarted = false
 
-  let endsWithInput = true
+  let endsOnHalfClose = true
 
   init(
-    _ asked: ClientRequest, _ form: Form, for request: Request, on server: HTTPServer
+    _ clientRequest: ClientRequest, _ mode: Mode, for request: Request, on server: HTTPServer
   ) throws(ClientError) {
-    (self.asked, self.form, self.request, self.server) = (asked, form, request, server)
+    (self.clientRequest, self.mode, self.request, self.server) = (
+      clientRequest, mode, request, server
+    )
     var duration = try request.timeout(server.limits)
-    if case .once = form {
-      let wait = try request.span(.wait).map { min($0, Limits.keyWaitMilliseconds) }
+    if case .once = mode {
+      let wait = try request.duration(.wait).map { min($0, Limits.keyWaitMilliseconds) }
       duration = duration ?? wait.map { .milliseconds($0) } ?? server.limits.defaultTimeout
     }
     options = WatchSubscription.Options(duration: duration, rejectsFutureRevision: true)
   }
 
-  func next(for connection: any PieceTaker) {
+  func next(for connection: any ResponseChunkReceiver) {
     if context == nil {
       let context = request.newContext(on: server)
-      (self.context, watch) = (context, WatchSubscription(asked, options, in: context))
+      (self.context, watch) = (context, WatchSubscription(clientRequest, options, in: context))
     }
-    watch?.next { connection.take(self.piece(of: $0)) }
+    watch?.next { connection.receive(self.chunk(of: $0)) }
   }
 
   func stop() { context?.end() }
 
-  private func piece(of news: News) -> AnswerPiece {
-    switch (news, form) {
-    case (.reply(let reply), .once(let form)): return .instead(.reply(reply, form))
-    case (.reply(let reply), .lines(let form)):
+  private func chunk(of update: WatchUpdate) -> ResponseChunk {
+    switch (update, mode) {
+    case (.reply(let reply), .once(let renderer)): return .complete(.reply(reply, renderer))
+    case (.reply(let reply), .lines(let renderer)):
       do throws(ClientError) {
-        return form.piece(try form.line(of: reply), reply.stamp, hasBegun: &hasBegun)
+        return renderer.chunk(try renderer.line(of: reply), reply.stamp, hasStarted: &hasStarted)
       } catch {
-        return form.end(error, hasBegun: hasBegun)
+        return renderer.end(error, hasStarted: hasStarted)
       }
-    case (.end(let error), .once): return .instead(.refusal(Refusal(error ?? .nothingCame)))
-    case (.end(let error), .lines(let form)): return form.end(error, hasBegun: hasBegun)
+    case (.end(let error), .once):
+      return .complete(.rejection(HTTPRejection(error ?? .waitTimedOut)))
+    case (.end(let error), .lines(let renderer)): return renderer.end(error, hasStarted: hasStarted)
     }
   }
 }

@@ -38,7 +38,7 @@ extension KeyValueClient {
     try await send(HTTPRequest(.post, "/v1/auth/revoke-tokens"))
   }
 
-  /// `authenticationStatus`, and the document it was read from.
+  /// Returns the authentication status together with the raw JSON response.
   package func authenticationDocument() async throws(ClientError) -> (AuthenticationStatus, [UInt8])
   {
     try await read(HTTPRequest(.get, "/v1/auth"), ReplyReader.authenticationStatus)
@@ -68,7 +68,7 @@ extension KeyValueClient {
   }
 
   /// Whether the node requires authentication and is ready to serve.
-  package func isClosedAndReady() async -> Bool {
+  package func isReadyWithAuthEnabled() async -> Bool {
     do throws(ClientError) {
       _ = try await authenticationStatus()
       return false

@@ -36,7 +36,7 @@ extension KeyValueClient {
       HTTPRequest(post: Self.path(role: name) + "/forbid") { $0.members(ofPermitted: range) })
   }
 
-  /// `roles`, and the document it was read from.
+  /// Returns the roles together with the raw JSON response.
   package func rolesDocument() async throws(ClientError) -> ([RoleView], [UInt8]) {
     try await read(HTTPRequest(.get, "/v1/roles"), ReplyReader.roles)
   }
@@ -45,7 +45,7 @@ extension KeyValueClient {
 }
 
 extension Permission.Access {
-  /// The spelling of the API and the command line.
+  /// The access mode as written in the API and on the command line.
   package var text: String {
     switch self {
     case .read: "read"

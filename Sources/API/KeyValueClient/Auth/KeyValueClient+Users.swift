@@ -46,7 +46,7 @@ extension KeyValueClient {
     try await send(HTTPRequest(post: Self.path(user: name) + "/revoke") { $0.member("role", role) })
   }
 
-  /// `users`, and the document it was read from.
+  /// Returns the users together with the raw JSON response.
   package func usersDocument() async throws(ClientError) -> ([UserAccount], [UInt8]) {
     try await read(HTTPRequest(.get, "/v1/users"), ReplyReader.users)
   }

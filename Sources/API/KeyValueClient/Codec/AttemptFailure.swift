@@ -1,8 +1,8 @@
 internal import ClientProtocol
 
-/// Why a reply could not be understood; see `ReplyReader`.
-enum ReplyFault: Error, Equatable, Sendable, CustomStringConvertible {
-  /// Not the document that this request is answered with, or not all of it.
+/// A failure to parse a reply.
+enum ReplyError: Error, Equatable, Sendable, CustomStringConvertible {
+  /// The body is incomplete or is not the JSON document expected for the request.
   case malformed(String)
 
   var description: String {
@@ -12,39 +12,39 @@ enum ReplyFault: Error, Equatable, Sendable, CustomStringConvertible {
   }
 }
 
-/// How one attempt failed: the error as the caller would see it, and what the next attempt must
-/// heed.
+/// The failure of one request attempt: the error for the caller, and the details that control the
+/// retry.
 struct AttemptFailure: Error, Sendable {
   let error: ClientError
-  /// How long an overloaded server asks to be left alone.
+  /// The `Retry-After` delay requested by an overloaded server.
   let retryAfter: Duration?
-  /// Whether `error` is a server's own document.
+  /// Whether `error` was parsed from a server's error response.
   let isFromServer: Bool
 
-  /// The endpoint is healthy and the leader known, but it is full: ask the same one again, later.
-  /// One without room for connections answers 503: another has some.
+  /// Whether the endpoint is healthy but overloaded (429), so that the same endpoint should be
+  /// retried later. A node at its connection limit responds 503 instead, because another node may
+  /// have capacity.
   let isOverload: Bool
-  /// See `ExchangeFailure.tlsRejected`.
   private(set) var isTLSRejection = false
 
-  init(_ failure: ExchangeFailure, at endpoint: Endpoint) {
+  init(_ failure: ExchangeError, at endpoint: Endpoint) {
     retryAfter = nil
     isOverload = false
     isFromServer = false
     switch failure {
-    case .notSent(let why, _):
+    case .notSent(let reason, _):
       error = ClientError(
-        .connectionLost, "\(why); check that the cluster is running (kvctl status)",
+        .connectionLost, "\(reason); check that the cluster is running (kvctl status)",
         outcome: .notApplied, retryable: true, cause: failure.cause)
-    case .tlsRejected(let why):
+    case .tlsRejected(let reason):
       // Retryable, because other nodes have other certificates.
       error = ClientError(
-        .connectionLost, "TLS handshake with \(endpoint) failed: \(why)", outcome: .notApplied,
+        .connectionLost, "TLS handshake with \(endpoint) failed: \(reason)", outcome: .notApplied,
         retryable: true, cause: failure.cause)
       isTLSRejection = true
-    case .lost(let why, _):
+    case .lost(let reason, _):
       error = ClientError(
-        .connectionLost, "\(endpoint): \(why), which interrupted the request",
+        .connectionLost, "\(endpoint): \(reason), which interrupted the request",
         outcome: .unknown, retryable: true, cause: failure.cause)
     case .timedOut:
       error = ClientError(
@@ -58,48 +58,50 @@ struct AttemptFailure: Error, Sendable {
     }
   }
 
-  /// A reply that had begun well ended with this.
-  init(ended error: ClientError) {
+  /// Wraps an error that ended a response after it had started successfully.
+  init(streamError error: ClientError) {
     self.error = error
     retryAfter = nil
     isOverload = false
     isFromServer = true
   }
 
-  /// A reply that says success and cannot be read: something was done, but nobody knows what.
-  init(_ fault: ReplyFault, at endpoint: Endpoint) {
+  /// Wraps a parse error in a success reply. The request was processed, but its result is unknown.
+  init(_ replyError: ReplyError, at endpoint: Endpoint) {
     retryAfter = nil
     isOverload = false
     isFromServer = false
-    switch fault {
-    case .malformed(let why):
+    switch replyError {
+    case .malformed(let reason):
       error = ClientError(
-        .internalError, "cannot parse the response from \(endpoint): \(why)", outcome: .unknown,
+        .internalError, "cannot parse the response from \(endpoint): \(reason)", outcome: .unknown,
         retryable: true)
     }
   }
 
-  /// A status of 300 and more.
+  /// Creates the failure for a reply with an HTTP status of 300 or above.
   init(refused reply: HTTPReply, at endpoint: Endpoint, isEtcdAPI: Bool = false) {
     let document = ErrorReply.read(reply.body)
-    let byStatus = AttemptFailure.withoutDocument(status: reply.status, at: endpoint)
+    let byStatus = AttemptFailure.fallbackError(status: reply.status, at: endpoint)
     let etcd = isEtcdAPI ? EtcdErrorReply.read(reply.body, from: endpoint, byStatus: byStatus) : nil
     error = document ?? etcd ?? byStatus
     isFromServer = document != nil
     isOverload = reply.status == 429 && error.outcome == .notApplied
-    // 503 comes with one too, but it is about that node: another one may lead in a moment.
+    // A 503 also has `Retry-After`, but it applies only to that node, and another may become leader
+    // sooner.
     retryAfter = reply.status == 429 ? reply.retryAfter.map { .seconds(min(max($0, 0), 60)) } : nil
   }
 
-  /// What a bare status still promises. Something other than a node may have answered (a proxy), so
-  /// only statuses that mean "refused before anything was done" count as not applied.
-  private static func withoutDocument(status: Int, at endpoint: Endpoint) -> ClientError {
+  /// Derives an error from the HTTP status alone. The reply may come from a proxy, so only statuses
+  /// that imply rejection before processing count as not applied.
+  private static func fallbackError(status: Int, at endpoint: Endpoint) -> ClientError {
     let message = "\(endpoint) responded with HTTP \(status) and no error body; is it a Quoin node?"
     switch status {
     case 429:
       return ClientError(.overloaded, message, outcome: .notApplied, retryable: true)
     case 404:
-      // Not "there is no such key": no node has said that.
+      // A 404 without an error body is not from a node, so it does not mean that the key is
+      // missing.
       return ClientError(.internalError, message, outcome: .notApplied, retryable: true)
     case 405:
       return ClientError(.methodNotAllowed, message, outcome: .notApplied, retryable: false)

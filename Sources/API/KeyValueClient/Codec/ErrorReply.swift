@@ -9,12 +9,12 @@ extension HTTPReply {
 
 /// The API's error document: `{"error":{"code","message","outcome","retryable","leader":{…}}}`.
 enum ErrorReply {
-  /// Nil when `body` is no such document.
+  /// Returns nil if `body` is not an error document.
   static func read(_ body: [UInt8]) -> ClientError? {
     var scanner = JSONScanner(body)
     var found: ClientError?
-    do throws(JSONFault) {
-      try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+    do throws(JSONError) {
+      try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
         guard name == "error" else { return false }
         found = try error(&scanner)
         return true
@@ -26,13 +26,13 @@ enum ErrorReply {
     }
   }
 
-  private static func error(_ scanner: inout JSONScanner) throws(JSONFault) -> ClientError? {
+  private static func error(_ scanner: inout JSONScanner) throws(JSONError) -> ClientError? {
     var code = ""
     var message = ""
     var outcome = ""
     var retryable = false
     var leader: LeaderHint?
-    try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+    try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "code": code = try scanner.readString()
       case "message": message = try scanner.readString()
@@ -43,7 +43,7 @@ enum ErrorReply {
       }
       return true
     }
-    // A code or an outcome that this version does not know promises nothing.
+    // Unrecognized codes and outcomes map to the values that guarantee the least.
     let known = ClientError.Code(rawValue: code) ?? .internalError
     return ClientError(
       known, message.isEmpty ? "refused: \(code)" : message,
@@ -51,11 +51,11 @@ enum ErrorReply {
       leader: leader, cause: ClientError.Cause(decoding: message, code: known))
   }
 
-  private static func hint(_ scanner: inout JSONScanner) throws(JSONFault) -> LeaderHint? {
+  private static func hint(_ scanner: inout JSONScanner) throws(JSONError) -> LeaderHint? {
     if try scanner.readNull() { return nil }
     var id: UInt64?
     var client: String?
-    try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+    try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "id": id = try scanner.readUInt64()
       case "client": client = try scanner.readString()

@@ -3,15 +3,15 @@ internal import ClientProtocol
 internal import JSONText
 
 extension ReplyReader {
-  static func token(_ scanner: inout JSONScanner) throws(JSONFault) -> String {
-    try member("token", &scanner) { scanner throws(JSONFault) in try scanner.readString() }
+  static func token(_ scanner: inout JSONScanner) throws(JSONError) -> String {
+    try member("token", &scanner) { scanner throws(JSONError) in try scanner.readString() }
   }
 
   static func authenticationStatus(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> AuthenticationStatus {
+  ) throws(JSONError) -> AuthenticationStatus {
     var (isEnabled, user) = (Bool?.none, String?.none)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "enabled": isEnabled = try scanner.readBool()
       case "user": user = try optionalText(&scanner)
@@ -22,22 +22,22 @@ extension ReplyReader {
     return AuthenticationStatus(isEnabled: try required(isEnabled, "enabled"), user: user)
   }
 
-  static func users(_ scanner: inout JSONScanner) throws(JSONFault) -> [UserAccount] {
-    try member("users", &scanner) { scanner throws(JSONFault) in try array(&scanner, of: user) }
+  static func users(_ scanner: inout JSONScanner) throws(JSONError) -> [UserAccount] {
+    try member("users", &scanner) { scanner throws(JSONError) in try array(&scanner, of: user) }
   }
 
-  static func roles(_ scanner: inout JSONScanner) throws(JSONFault) -> [RoleView] {
-    try member("roles", &scanner) { scanner throws(JSONFault) in try array(&scanner, of: role) }
+  static func roles(_ scanner: inout JSONScanner) throws(JSONError) -> [RoleView] {
+    try member("roles", &scanner) { scanner throws(JSONError) in try array(&scanner, of: role) }
   }
 
-  private static func user(_ scanner: inout JSONScanner) throws(JSONFault) -> UserAccount {
+  private static func user(_ scanner: inout JSONScanner) throws(JSONError) -> UserAccount {
     var (user, hasPassword, roles) = (String?.none, false, [String]())
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "name": user = try scanner.readString()
       case "password": hasPassword = try scanner.readBool()
       case "roles":
-        roles = try array(&scanner) { scanner throws(JSONFault) in try scanner.readString() }
+        roles = try array(&scanner) { scanner throws(JSONError) in try scanner.readString() }
       default: return false
       }
       return true
@@ -45,9 +45,9 @@ extension ReplyReader {
     return UserAccount(name: try required(user, "name"), hasPassword: hasPassword, roles: roles)
   }
 
-  private static func role(_ scanner: inout JSONScanner) throws(JSONFault) -> RoleView {
+  private static func role(_ scanner: inout JSONScanner) throws(JSONError) -> RoleView {
     var (role, permissions) = (String?.none, [Permission]())
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "name": role = try scanner.readString()
       case "permissions": permissions = try array(&scanner, of: permission)
@@ -59,10 +59,10 @@ extension ReplyReader {
   }
 
   /// An unknown kind of access is an error: guessing or omitting it would misreport a permission.
-  private static func permission(_ scanner: inout JSONScanner) throws(JSONFault) -> Permission {
+  private static func permission(_ scanner: inout JSONScanner) throws(JSONError) -> Permission {
     var (access, range, end) = (Permission.Access?.none, KeyRange?.none, Bytes?.none)
-    try members(&scanner) { name, scanner throws(JSONFault) in
-      func bytes() throws(JSONFault) -> Bytes {
+    try members(&scanner) { name, scanner throws(JSONError) in
+      func bytes() throws(JSONError) -> Bytes {
         try name.hasSuffix("_b64") ? scanner.readBase64() : scanner.readBytes()
       }
       switch name {

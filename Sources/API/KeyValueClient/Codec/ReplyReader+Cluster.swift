@@ -3,13 +3,13 @@ internal import JSONText
 internal import RaftTypes
 
 extension ReplyReader {
-  /// The document of `GET /v1/cluster`.
-  static func clusterStatus(_ scanner: inout JSONScanner) throws(JSONFault) -> ClusterStatus {
+  /// Parses the response to `GET /v1/cluster`.
+  static func clusterStatus(_ scanner: inout JSONScanner) throws(JSONError) -> ClusterStatus {
     var status = ClusterStatus(
       cluster: ClusterID(0, epoch: 0), term: .zero, leader: nil, revision: Revision(0), vip: nil,
       nodes: [], canLose: 0, newestLevel: .first)
     var epochID: UInt64?
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "cluster": status.cluster = try clusterID(&scanner)
       case "epoch_id": epochID = try scanner.readUInt64()
@@ -37,15 +37,15 @@ extension ReplyReader {
     return status
   }
 
-  static func level(_ scanner: inout JSONScanner) throws(JSONFault) -> Level {
+  static func level(_ scanner: inout JSONScanner) throws(JSONError) -> FeatureLevel {
     let start = scanner.offset
     guard let code = UInt8(exactly: try scanner.readUInt64()) else {
       throw .expected("a feature level", at: start)
     }
-    return Level(code)
+    return FeatureLevel(code)
   }
 
-  static func clusterID(_ scanner: inout JSONScanner) throws(JSONFault) -> ClusterID {
+  static func clusterID(_ scanner: inout JSONScanner) throws(JSONError) -> ClusterID {
     let start = scanner.offset
     guard let cluster = ClusterID(text: try scanner.readString()) else {
       throw .expected("a cluster id", at: start)
@@ -53,16 +53,16 @@ extension ReplyReader {
     return cluster
   }
 
-  static func optionalNode(_ scanner: inout JSONScanner) throws(JSONFault) -> NodeID? {
+  static func optionalNode(_ scanner: inout JSONScanner) throws(JSONError) -> NodeID? {
     try scanner.readNull() ? nil : NodeID(try scanner.readUInt64())
   }
 
   private static func virtualAddress(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> VirtualAddressStatus? {
+  ) throws(JSONError) -> VirtualAddressStatus? {
     if try scanner.readNull() { return nil }
     var vip = VirtualAddressStatus(address: "", holder: nil)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "address": vip.address = try scanner.readString()
       case "holder": vip.holder = try optionalNode(&scanner)
@@ -73,21 +73,21 @@ extension ReplyReader {
     return vip
   }
 
-  static func node(_ scanner: inout JSONScanner) throws(JSONFault) -> NodeStatus {
+  static func node(_ scanner: inout JSONScanner) throws(JSONError) -> NodeStatus {
     var node = NodeStatus(
       id: NodeID(0), pid: 0, clientAddress: "", peerAddress: "", role: .unknown, term: .zero,
       lastIndex: .zero, commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero,
       stateHash: 0, revision: Revision(0), keys: 0, diskBytes: 0, reachable: false)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "id": node.id = NodeID(try scanner.readUInt64())
       case "pid": node.pid = UInt32(clamping: try scanner.readUInt64())
       case "client": node.clientAddress = try scanner.readString()
       case "peer": node.peerAddress = try scanner.readString()
-      // A role of a newer server is a role that this version does not know.
+      // An unrecognized role from a newer server maps to `.unknown`.
       case "role": node.role = NodeStatus.Role(rawValue: try scanner.readString()) ?? .unknown
       case "standing":
-        node.standing = Standing(rawValue: try scanner.readString()) ?? .learner
+        node.standing = MemberStatus(rawValue: try scanner.readString()) ?? .learner
       case "term": node.term = Term(try scanner.readUInt64())
       case "last_index": node.lastIndex = LogIndex(try scanner.readUInt64())
       case "commit_index": node.commitIndex = LogIndex(try scanner.readUInt64())
@@ -112,7 +112,7 @@ extension ReplyReader {
 
   private static func detail(
     _ name: String, into found: inout NodeDetails?, _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> Bool {
+  ) throws(JSONError) -> Bool {
     var details = found ?? NodeDetails()
     switch name {
     case "host": details.host = try scanner.readString()
@@ -129,7 +129,7 @@ extension ReplyReader {
     return true
   }
 
-  private static func hexadecimal(_ scanner: inout JSONScanner) throws(JSONFault) -> UInt64 {
+  private static func hexadecimal(_ scanner: inout JSONScanner) throws(JSONError) -> UInt64 {
     let start = scanner.offset
     guard let number = UInt64(try scanner.readString(), radix: 16) else {
       throw .expected("hexadecimal digits", at: start)
@@ -139,7 +139,7 @@ extension ReplyReader {
 }
 
 extension ClusterID {
-  /// Reads what `description` writes: `number.epoch`, the number in hexadecimal.
+  /// Parses the format of `description`: `number.epoch`, with the number in hexadecimal.
   package init?(text: String) {
     let parts = text.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count == 2, let number = UInt64(parts[0], radix: 16), let epoch = UInt64(parts[1])

@@ -3,17 +3,18 @@ internal import JSONText
 internal import RaftTypes
 
 extension ReplyReader {
-  /// The cluster and recovery that a document names; fails if the node belongs to none.
-  static func cluster(_ scanner: inout JSONScanner) throws(JSONFault) -> ClusterID {
+  /// Parses the cluster ID and recovery epoch in a response. Throws if the node belongs to no
+  /// cluster.
+  static func cluster(_ scanner: inout JSONScanner) throws(JSONError) -> ClusterID {
     try epochDocument(&scanner) { _, _ in false }
   }
 
-  /// The document of `GET /v1/cluster/epochs`.
-  static func epochReport(_ scanner: inout JSONScanner) throws(JSONFault) -> EpochReport {
+  /// Parses the response to `GET /v1/cluster/epochs`.
+  static func epochReport(_ scanner: inout JSONScanner) throws(JSONError) -> EpochReport {
     var node: NodeID?
     var addresses: [EpochReport.MemberAddress] = []
     var epochs: [(number: UInt64, id: UInt64, state: EpochReport.State)] = []
-    let own = try epochDocument(&scanner) { name, scanner throws(JSONFault) in
+    let own = try epochDocument(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "node": node = NodeID(try scanner.readUInt64())
       case "members":
@@ -34,10 +35,10 @@ extension ReplyReader {
   }
 
   private static func epochDocument(
-    _ scanner: inout JSONScanner, rest: (String, inout JSONScanner) throws(JSONFault) -> Bool
-  ) throws(JSONFault) -> ClusterID {
+    _ scanner: inout JSONScanner, rest: (String, inout JSONScanner) throws(JSONError) -> Bool
+  ) throws(JSONError) -> ClusterID {
     var (found, id): (ClusterID?, UInt64?)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "cluster": found = try clusterID(&scanner)
       case "epoch_id": id = try scanner.readUInt64()
@@ -51,9 +52,9 @@ extension ReplyReader {
 
   private static func memberAddress(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> EpochReport.MemberAddress {
+  ) throws(JSONError) -> EpochReport.MemberAddress {
     var (id, client): (UInt64?, String?)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "id": id = try scanner.readUInt64()
       case "client": client = try scanner.readString()
@@ -67,10 +68,10 @@ extension ReplyReader {
 
   private static func otherEpoch(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> (number: UInt64, id: UInt64, state: EpochReport.State) {
+  ) throws(JSONError) -> (number: UInt64, id: UInt64, state: EpochReport.State) {
     var (number, id): (UInt64?, UInt64?)
     var state: EpochReport.State?
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "epoch": number = try scanner.readUInt64()
       case "epoch_id": id = try scanner.readUInt64()

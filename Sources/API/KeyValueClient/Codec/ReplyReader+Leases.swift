@@ -4,21 +4,21 @@ internal import JSONText
 internal import RaftTypes
 
 extension ReplyReader {
-  static func lease(_ scanner: inout JSONScanner) throws(JSONFault) -> LeaseView {
+  static func lease(_ scanner: inout JSONScanner) throws(JSONError) -> LeaseView {
     try leaseWithKeys(&scanner).lease
   }
 
-  /// - Returns: with some of its keys, and whether there are more.
+  /// Parses a lease with one page of its keys. `more` is true if further pages follow.
   static func leaseWithKeys(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> (lease: LeaseView, more: Bool) {
-    var (id, time, left) = (UInt64?.none, UInt64?.none, UInt64?.none)
+  ) throws(JSONError) -> (lease: LeaseView, more: Bool) {
+    var (id, time, remaining) = (UInt64?.none, UInt64?.none, UInt64?.none)
     var (keys, more) = ([Bytes](), false)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "lease": id = try scanner.readUInt64()
       case "ttl_ms": time = try scanner.readUInt64()
-      case "left_ms": left = try scanner.readUInt64()
+      case "left_ms": remaining = try scanner.readUInt64()
       case "keys":
         try scanner.beginArray()
         while try scanner.nextElement() { keys.append(try keyValue(&scanner).key) }
@@ -27,17 +27,18 @@ extension ReplyReader {
       }
       return true
     }
-    let whole = try required(time, "ttl_ms")
+    let timeToLive = try required(time, "ttl_ms")
     let lease = LeaseView(
-      id: LeaseID(try required(id, "lease")), timeToLive: whole, left: left ?? whole, keys: keys)
+      id: LeaseID(try required(id, "lease")), timeToLive: timeToLive, left: remaining ?? timeToLive,
+      keys: keys)
     return (lease, more)
   }
 
   static func leases(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> (leases: [LeaseView], more: Bool) {
+  ) throws(JSONError) -> (leases: [LeaseView], more: Bool) {
     var (leases, more) = ([LeaseView](), false)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "more": more = try scanner.readBool()
       case "leases":
@@ -50,10 +51,10 @@ extension ReplyReader {
     return (leases, more)
   }
 
-  /// Of a lock or an election; its `ttl_ms` may be missing.
-  static func grant(_ scanner: inout JSONScanner) throws(JSONFault) -> LockGrant {
+  /// Parses the response to a lock or election request, in which `ttl_ms` may be absent.
+  static func grant(_ scanner: inout JSONScanner) throws(JSONError) -> LockGrant {
     var (token, lease) = (UInt64?.none, UInt64?.none)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "token": token = try scanner.readUInt64()
       case "lease": lease = try scanner.readUInt64()
@@ -65,9 +66,9 @@ extension ReplyReader {
       token: Revision(try required(token, "token")), lease: LeaseID(try required(lease, "lease")))
   }
 
-  static func sum(_ scanner: inout JSONScanner) throws(JSONFault) -> SumAnswer {
+  static func increment(_ scanner: inout JSONScanner) throws(JSONError) -> IncrementResponse {
     var (value, revision) = (Int?.none, UInt64?.none)
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "value": value = try scanner.readInt()
       case "revision": revision = try scanner.readUInt64()
@@ -75,13 +76,13 @@ extension ReplyReader {
       }
       return true
     }
-    return SumAnswer(
+    return IncrementResponse(
       value: Int64(try required(value, "value")),
       revision: Revision(try required(revision, "revision")))
   }
 }
 
-/// What proves that one has a lock.
+/// The fencing token and lease of an acquired lock.
 struct LockGrant: Hashable, Sendable {
   let token: Revision
   let lease: LeaseID

@@ -3,13 +3,13 @@ internal import JSONText
 internal import RaftTypes
 
 extension ReplyReader {
-  /// The document of `/v1/cluster/members`.
-  static func membership(_ scanner: inout JSONScanner) throws(JSONFault) -> MembershipAnswer {
-    var found: [MembershipAnswer.Member] = []
+  /// Parses a response from `/v1/cluster/members`.
+  static func membership(_ scanner: inout JSONScanner) throws(JSONError) -> MembershipResponse {
+    var found: [MembershipResponse.Member] = []
     var isJoint = false
     var isCommitted = false
     var leader: NodeID?
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "members":
         try scanner.beginArray()
@@ -21,25 +21,25 @@ extension ReplyReader {
       }
       return true
     }
-    return MembershipAnswer(
+    return MembershipResponse(
       members: found.sorted { $0.id < $1.id }, isJoint: isJoint, isCommitted: isCommitted,
       leader: leader)
   }
 
   private static func member(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> MembershipAnswer.Member {
+  ) throws(JSONError) -> MembershipResponse.Member {
     var id: UInt64?
-    var standing = Standing.learner
+    var status = MemberStatus.learner
     var (peer, client) = ("", "")
     var disk: DiskIncarnation?
     var lag: UInt64?
     var replaces: NodeID?
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "id": id = try scanner.readUInt64()
-      // A newer server's standing that this version does not know decides nothing here.
-      case "standing": standing = Standing(rawValue: try scanner.readString()) ?? .learner
+      // An unrecognized member status from a newer server is treated as non-voting.
+      case "standing": status = MemberStatus(rawValue: try scanner.readString()) ?? .learner
       case "peer": peer = try scanner.readString()
       case "client": client = try scanner.readString()
       case "disk": disk = try incarnation(&scanner)
@@ -49,20 +49,20 @@ extension ReplyReader {
       }
       return true
     }
-    return MembershipAnswer.Member(
-      id: NodeID(try required(id, "id")), standing: standing, peerAddress: peer,
+    return MembershipResponse.Member(
+      id: NodeID(try required(id, "id")), standing: status, peerAddress: peer,
       clientAddress: client, disk: try required(disk, "disk"), lag: lag, replaces: replaces)
   }
 
-  /// The document of `GET /v1/status`.
-  static func nodeAnswer(_ scanner: inout JSONScanner) throws(JSONFault) -> NodeAnswer {
+  /// Parses the response to `GET /v1/status`.
+  static func nodeInfo(_ scanner: inout JSONScanner) throws(JSONError) -> NodeInfoResponse {
     var status: NodeStatus?
     var disk: DiskIncarnation?
     var cluster: ClusterID?
     var (oldest, epochID): (UInt64?, UInt64?)
     var founding: ArraySlice<UInt8>?
     var hasLeader = false
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "oldest_revision": oldest = try scanner.readUInt64()
       case "epoch_id": epochID = try scanner.readUInt64()
@@ -78,18 +78,18 @@ extension ReplyReader {
       return true
     }
     let known = try required(status, "node")
-    var answer = NodeAnswer(
+    var response = NodeInfoResponse(
       id: known.id, disk: try required(disk, "disk"),
       cluster: epochID.flatMap { cluster?.with(epochID: $0) } ?? cluster,
       peerAddress: known.peerAddress, pid: known.pid, oldestRevision: oldest.map { Revision($0) })
-    answer.lastEntry = known.lastTerm.map { LogPosition(term: $0, index: known.lastIndex) }
-    (answer.founding, answer.hasLeader) = (founding, hasLeader)
-    return answer
+    response.lastEntry = known.lastTerm.map { LogPosition(term: $0, index: known.lastIndex) }
+    (response.founding, response.hasLeader) = (founding, hasLeader)
+    return response
   }
 
   private static func incarnation(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> DiskIncarnation {
+  ) throws(JSONError) -> DiskIncarnation {
     let start = scanner.offset
     guard let disk = DiskIncarnation(text: try scanner.readString()) else {
       throw .expected("a disk ID", at: start)

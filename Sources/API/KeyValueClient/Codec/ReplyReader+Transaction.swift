@@ -6,25 +6,25 @@ internal import RaftTypes
 extension ReplyReader {
   static func transaction(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> TransactionAnswer {
+  ) throws(JSONError) -> TransactionResponse {
     var revision: UInt64?
-    let result = try transactionResult(&scanner, depth: 1) { name, scanner throws(JSONFault) in
+    let result = try transactionResult(&scanner, depth: 1) { name, scanner throws(JSONError) in
       guard name == "revision" else { return false }
       revision = try scanner.readUInt64()
       return true
     }
-    return TransactionAnswer(
+    return TransactionResponse(
       revision: Revision(try required(revision, "revision")), result: result)
   }
 
   private static func transactionResult(
     _ scanner: inout JSONScanner, depth: Int,
-    other: (String, inout JSONScanner) throws(JSONFault) -> Bool
-  ) throws(JSONFault) -> TransactionResult {
+    other: (String, inout JSONScanner) throws(JSONError) -> Bool
+  ) throws(JSONError) -> TransactionResult {
     guard depth <= Limits.transactionDepth else { throw .tooDeep(at: scanner.offset) }
     var succeeded: Bool?
     var steps: [TransactionResult.StepResult] = []
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "succeeded": succeeded = try scanner.readBool()
       case "results":
@@ -39,9 +39,9 @@ extension ReplyReader {
 
   private static func step(
     _ scanner: inout JSONScanner, depth: Int
-  ) throws(JSONFault) -> TransactionResult.StepResult {
+  ) throws(JSONError) -> TransactionResult.StepResult {
     var step: TransactionResult.StepResult?
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "put": step = .put(previous: try previous(&scanner).first)
       case "delete":
@@ -50,7 +50,7 @@ extension ReplyReader {
       case "range": step = .range(try range(&scanner))
       case "txn":
         step = .transaction(
-          try transactionResult(&scanner, depth: depth + 1) { _, _ throws(JSONFault) in false })
+          try transactionResult(&scanner, depth: depth + 1) { _, _ throws(JSONError) in false })
       default: return false
       }
       return true
@@ -58,9 +58,9 @@ extension ReplyReader {
     return try required(step, "put, delete, range or txn")
   }
 
-  private static func previous(_ scanner: inout JSONScanner) throws(JSONFault) -> [KeyValue] {
+  private static func previous(_ scanner: inout JSONScanner) throws(JSONError) -> [KeyValue] {
     var found: [KeyValue] = []
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       guard name == "previous" else { return false }
       if let item = try optionalKeyValue(&scanner) { found = [item] }
       return true
@@ -70,10 +70,10 @@ extension ReplyReader {
 
   private static func deletion(
     _ scanner: inout JSONScanner
-  ) throws(JSONFault) -> (UInt64, [KeyValue]) {
+  ) throws(JSONError) -> (UInt64, [KeyValue]) {
     var count: UInt64?
     var previous: [KeyValue] = []
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "deleted": count = try scanner.readUInt64()
       case "previous": previous = try keyValues(&scanner)

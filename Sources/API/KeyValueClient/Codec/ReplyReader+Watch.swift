@@ -2,25 +2,25 @@ internal import ClientProtocol
 internal import JSONText
 internal import RaftTypes
 
-/// A line of `GET /v1/watch`.
-enum WatchLine: Equatable {
-  /// Everything after that revision will come.
-  case watching(Revision)
+/// One line of the streamed response to `GET /v1/watch`.
+enum WatchMessage: Equatable {
+  /// The watch is established and will deliver all events after this revision.
+  case created(Revision)
   case events(RevisionEvents)
-  /// Everything up to that revision was told.
+  /// All events up to this revision have been delivered.
   case progress(Revision)
-  /// The last line.
+  /// The server ended the stream with this error.
   case end(ClientError)
 }
 
 extension ReplyReader {
-  static func watchLine(_ line: [UInt8]) throws(ReplyFault) -> WatchLine {
+  static func watchMessage(_ line: [UInt8]) throws(ReplyError) -> WatchMessage {
     if let error = ErrorReply.read(line) { return .end(error) }
-    return try document(line) { scanner throws(JSONFault) in
+    return try document(line) { scanner throws(JSONError) in
       var revision: UInt64?
       var events: [KeyEvent]?
       var (isPart, isProgress) = (false, false)
-      try members(&scanner) { name, scanner throws(JSONFault) in
+      try members(&scanner) { name, scanner throws(JSONError) in
         switch name {
         case "revision": revision = try scanner.readUInt64()
         case "more": isPart = try scanner.readBool()
@@ -38,14 +38,15 @@ extension ReplyReader {
       if let events {
         return .events(RevisionEvents(revision: known, events: events, isPart: isPart))
       }
-      return isProgress ? .progress(known) : .watching(known)
+      return isProgress ? .progress(known) : .created(known)
     }
   }
 
-  /// `{"type":"put",…}` with the members of a key beside its type.
-  private static func event(_ scanner: inout JSONScanner) throws(JSONFault) -> KeyEvent {
+  /// Parses `{"type":"put",…}`, where the fields of the key-value pair are in the same object as
+  /// `type`.
+  private static func event(_ scanner: inout JSONScanner) throws(JSONError) -> KeyEvent {
     var (isDeletion, previous) = (false, KeyValue?.none)
-    let item = try keyValue(&scanner) { name, scanner throws(JSONFault) in
+    let item = try keyValue(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "type": isDeletion = try scanner.readString() == "delete"
       case "previous": previous = try optionalKeyValue(&scanner)

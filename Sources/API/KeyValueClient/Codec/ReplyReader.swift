@@ -2,12 +2,12 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import JSONText
 
-/// Reads the documents that the API answers with. Members it does not know are skipped, so that a
-/// newer server can say more; what it needs and does not find makes the reply malformed.
+/// Parses the API's JSON responses. Unknown fields are skipped for compatibility with newer
+/// servers. A missing required field makes the reply malformed.
 enum ReplyReader {
   static func document<Value>(
-    _ body: [UInt8], _ read: (inout JSONScanner) throws(JSONFault) -> Value
-  ) throws(ReplyFault) -> Value {
+    _ body: [UInt8], _ read: (inout JSONScanner) throws(JSONError) -> Value
+  ) throws(ReplyError) -> Value {
     do {
       var scanner = JSONScanner(body)
       let value = try read(&scanner)
@@ -18,12 +18,12 @@ enum ReplyReader {
     }
   }
 
-  /// Calls `body` with the name of each member; it reads the value and says so, or leaves it to be
-  /// skipped.
+  /// Calls `body` with the name of each member of a JSON object. `body` either consumes the value
+  /// and returns true, or returns false to skip it.
   static func members(
     _ scanner: inout JSONScanner,
-    _ body: (String, inout JSONScanner) throws(JSONFault) -> Bool
-  ) throws(JSONFault) {
+    _ body: (String, inout JSONScanner) throws(JSONError) -> Bool
+  ) throws(JSONError) {
     try scanner.beginObject()
     while let name = try scanner.nextMember() {
       if try !body(name, &scanner) { try scanner.skipValue() }
@@ -33,10 +33,10 @@ enum ReplyReader {
   /// Reads an object of which only one member matters.
   static func member<Value>(
     _ wanted: String, _ scanner: inout JSONScanner,
-    _ read: (inout JSONScanner) throws(JSONFault) -> Value
-  ) throws(JSONFault) -> Value {
+    _ read: (inout JSONScanner) throws(JSONError) -> Value
+  ) throws(JSONError) -> Value {
     var value: Value?
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       guard name == wanted else { return false }
       value = try read(&scanner)
       return true
@@ -45,20 +45,20 @@ enum ReplyReader {
   }
 
   static func array<Element>(
-    _ scanner: inout JSONScanner, of read: (inout JSONScanner) throws(JSONFault) -> Element
-  ) throws(JSONFault) -> [Element] {
+    _ scanner: inout JSONScanner, of read: (inout JSONScanner) throws(JSONError) -> Element
+  ) throws(JSONError) -> [Element] {
     var elements: [Element] = []
     try scanner.beginArray()
     while try scanner.nextElement() { elements.append(try read(&scanner)) }
     return elements
   }
 
-  /// - Parameter other: reads what stands beside the members of a key, as in `members`.
+  /// - Parameter other: parses any additional fields of the object, and returns false to skip one.
   static func keyValue(
     _ scanner: inout JSONScanner,
-    other: (String, inout JSONScanner) throws(JSONFault) -> Bool = { _, _ throws(JSONFault) in false
+    other: (String, inout JSONScanner) throws(JSONError) -> Bool = { _, _ throws(JSONError) in false
     }
-  ) throws(JSONFault) -> KeyValue {
+  ) throws(JSONError) -> KeyValue {
     let start = scanner.offset
     var key: Bytes?
     var value: Bytes = []
@@ -66,7 +66,7 @@ enum ReplyReader {
     var mod: UInt64 = 0
     var version: UInt64 = 0
     var lease: UInt64 = 0
-    try members(&scanner) { name, scanner throws(JSONFault) in
+    try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "key": key = try scanner.readBytes()
       case "key_b64": key = try scanner.readBase64()
@@ -86,14 +86,14 @@ enum ReplyReader {
       version: version, lease: lease == 0 ? nil : LeaseID(lease))
   }
 
-  static func keyValues(_ scanner: inout JSONScanner) throws(JSONFault) -> [KeyValue] {
+  static func keyValues(_ scanner: inout JSONScanner) throws(JSONError) -> [KeyValue] {
     var items: [KeyValue] = []
     try scanner.beginArray()
     while try scanner.nextElement() { items.append(try keyValue(&scanner)) }
     return items
   }
 
-  static func optionalKeyValue(_ scanner: inout JSONScanner) throws(JSONFault) -> KeyValue? {
+  static func optionalKeyValue(_ scanner: inout JSONScanner) throws(JSONError) -> KeyValue? {
     try scanner.readNull() ? nil : try keyValue(&scanner)
   }
 }

@@ -20,8 +20,8 @@ struct RequestTarget {
   mutating func add(_ name: String, bytes: Bytes) { add(name, Self.percentEncoded(bytes)) }
   mutating func add(_ name: String, _ number: UInt64) { add(name, String(number)) }
 
-  /// The range as the API names it. A single key has a path of its own where there is one; in a
-  /// query it is the range up to the smallest key behind it.
+  /// Adds the query parameters for a key range. A single key is encoded as the range that ends at
+  /// its immediate successor.
   mutating func add(_ range: KeyRange) {
     switch range.end {
     case .unbounded where range.start.isEmpty: add("prefix", "")
@@ -66,18 +66,19 @@ struct RequestTarget {
 }
 
 extension KeyRange {
-  /// The range as a deletion names it. An empty prefix is refused there, because it is often a
-  /// mistake; from the least key on is everything, too, in words that every version takes.
-  var deleted: KeyRange { self == .all ? KeyRange(start: [0], end: .unbounded) : self }
+  /// The range as sent in a delete request. The server rejects an empty prefix there as a likely
+  /// mistake, so "all keys" is sent as an unbounded range from the smallest key, which every
+  /// version accepts.
+  var forDeletion: KeyRange { self == .all ? KeyRange(start: [0], end: .unbounded) : self }
 
   /// The part of the range that follows the key `after`, which may lie outside of it.
-  func behind(_ after: Bytes?, _ order: RangeQuery.Order) -> KeyRange {
+  func following(_ after: Bytes?, _ order: RangeQuery.Order) -> KeyRange {
     guard let after else { return self }
     switch (order, end) {
     case (.ascending, _) where after.lexicographicallyPrecedes(start): return self
     case (.descending, .single) where start.lexicographicallyPrecedes(after): return self
     case (_, .single): return KeyRange(start: start, end: .before(start))
-    // The least key above another is that key and a zero byte.
+    // A key's immediate successor is that key followed by a zero byte.
     case (.ascending, _): return KeyRange(start: after + [0], end: end)
     case (.descending, .before(let end)) where end.lexicographicallyPrecedes(after): return self
     case (.descending, _): return KeyRange(start: start, end: .before(after))

@@ -55,7 +55,7 @@ extension JSONWriter {
       case .delete(let delete):
         name("delete")
         beginObject()
-        members(of: delete.range.deleted)
+        members(of: delete.range.forDeletion)
         if delete.wantsPrevious { member("prev", true) }
         endObject()
       case .range(let query):
@@ -85,7 +85,7 @@ extension JSONWriter {
 
   private mutating func value(_ query: RangeQuery) {
     beginObject()
-    members(of: query.range.behind(query.after, query.order))
+    members(of: query.range.following(query.after, query.order))
     if let revision = query.revision { member("revision", revision.number) }
     if query.order == .descending { member("order", "descending") }
     switch query.content {

@@ -3,14 +3,14 @@ internal import JSONText
 
 /// The error document of etcd's JSON gateway: `{"code":11,"message":"etcdserver: …"}`.
 enum EtcdErrorReply {
-  /// Nil if `body` is no such document.
-  /// - Parameter byStatus: what the HTTP status alone means.
+  /// Returns nil if `body` is not an etcd error document.
+  /// - Parameter byStatus: the error derived from the HTTP status alone.
   static func read(_ body: [UInt8], from endpoint: Endpoint, byStatus: ClientError) -> ClientError?
   {
     var scanner = JSONScanner(body)
     let message: String
-    do throws(JSONFault) {
-      message = try ReplyReader.member("message", &scanner) { scanner throws(JSONFault) in
+    do throws(JSONError) {
+      message = try ReplyReader.member("message", &scanner) { scanner throws(JSONError) in
         try scanner.readString()
       }
     } catch {

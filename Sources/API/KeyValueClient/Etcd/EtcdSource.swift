@@ -3,21 +3,21 @@ package import ClientProtocol
 internal import JSONText
 internal import Synchronization
 
-/// Another cluster, read over etcd's API as JSON.
+/// Reads an etcd cluster through its JSON gateway.
 package struct EtcdSource: Sendable {
   /// A key with its value.
   package struct Item: Sendable {
     package var key: Bytes = []
     package var value: Bytes = []
-    /// 0: none.
+    /// The ID of the attached lease, or 0 if there is none.
     package var lease: UInt64 = 0
-    /// When it was written; in a change, or deleted.
+    /// The revision of the last write or, in a delete event, of the deletion.
     package var revision: UInt64 = 0
     package var createRevision: UInt64 = 0
     package var version: UInt64 = 0
   }
 
-  /// Some keys of a range.
+  /// One page of a range read.
   package struct Page: Sendable {
     package var items: [Item] = []
     /// The newest revision of the store, not that of the page.
@@ -29,7 +29,7 @@ package struct EtcdSource: Sendable {
   private let endpoint: Endpoint
   private let login: Login?
 
-  /// A user of the other cluster.
+  /// The credentials and cached token of an etcd user.
   package final class Login: Sendable {
     fileprivate let body: [UInt8]
     fileprivate let token = Mutex<String?>(nil)
@@ -52,7 +52,7 @@ package struct EtcdSource: Sendable {
     self.endpoint = endpoint
     var configuration = ClientConfiguration(endpoints: [endpoint], deadline: deadline)
     configuration.encryption = encryption
-    configuration.isForeign = true
+    configuration.isExternalCluster = true
     client = KeyValueClient(configuration)
   }
 
@@ -61,7 +61,7 @@ package struct EtcdSource: Sendable {
   package func authenticate() async throws(ClientError) -> String? {
     guard let login else { return nil }
     let token = try await send("/v3/auth/authenticate", login.body, token: nil) {
-      name, scanner, token throws(JSONFault) in
+      name, scanner, token throws(JSONError) in
       guard name == "token" else { return false }
       token = try scanner.readString()
       return true
@@ -77,14 +77,14 @@ package struct EtcdSource: Sendable {
     from start: Bytes, at revision: UInt64, limit: Int
   ) async throws(ClientError) -> Page {
     let body = """
-      {"key":"\(Self.text(start))","range_end":"AA==","limit":\(limit),"revision":\(revision)}
+      {"key":"\(Self.base64(start))","range_end":"AA==","limit":\(limit),"revision":\(revision)}
       """
     return try await range(body)
   }
 
   /// The current version of a key; nil if it does not exist.
   package func item(_ key: Bytes) async throws(ClientError) -> Item? {
-    try await range(#"{"key":"\#(Self.text(key))"}"#).items.first
+    try await range(#"{"key":"\#(Self.base64(key))"}"#).items.first
   }
 
   /// The current revision, by a linearizable read.
@@ -93,13 +93,13 @@ package struct EtcdSource: Sendable {
   }
 
   private func range(_ body: String) async throws(ClientError) -> Page {
-    let page = try await ask("/v3/kv/range", body) { name, scanner, page throws(JSONFault) in
+    let page = try await query("/v3/kv/range", body) { name, scanner, page throws(JSONError) in
       switch name {
-      case "header": page.revision = try EtcdText.revision(&scanner)
+      case "header": page.revision = try EtcdJSON.revision(&scanner)
       case "more": page.more = try scanner.readBool()
       case "kvs":
         try scanner.beginArray()
-        while try scanner.nextElement() { page.items.append(try EtcdText.item(&scanner)) }
+        while try scanner.nextElement() { page.items.append(try EtcdJSON.item(&scanner)) }
       default: return false
       }
       return true
@@ -114,13 +114,14 @@ package struct EtcdSource: Sendable {
   package func leases() async throws(ClientError) -> [UInt64] {
     // An etcd member lists what it has applied, so a linearizable read makes it catch up first.
     _ = try await revision()
-    let (ids, hasHeader) = try await ask("/v3/kv/lease/leases", "{}", wait: Limits.etcdLeaseList) {
-      name, scanner, found throws(JSONFault) in
+    let (ids, hasHeader) = try await query("/v3/kv/lease/leases", "{}", wait: Limits.etcdLeaseList)
+    {
+      name, scanner, found throws(JSONError) in
       if name == "header" { found.1 = true }
       guard name == "leases" else { return false }
       try scanner.beginArray()
       while try scanner.nextElement() {
-        found.0.append(try ReplyReader.member("ID", &scanner, EtcdText.number))
+        found.0.append(try ReplyReader.member("ID", &scanner, EtcdJSON.number))
       }
       return true
     } into: {
@@ -135,12 +136,12 @@ package struct EtcdSource: Sendable {
   /// An overdue lease exists until etcd revokes it: it still has its keys, and a leader change
   /// restarts its TTL.
   package func timeToLive(of lease: UInt64) async throws(ClientError) -> UInt64? {
-    let (granted, remaining) = try await ask(
+    let (granted, remaining) = try await query(
       "/v3/kv/lease/timetolive", #"{"ID":"\#(Int64(bitPattern: lease))"}"#
-    ) { name, scanner, found throws(JSONFault) in
+    ) { name, scanner, found throws(JSONError) in
       switch name {
-      case "grantedTTL": found.0 = try EtcdText.number(&scanner)
-      case "TTL": found.1 = Int64(bitPattern: try EtcdText.number(&scanner))
+      case "grantedTTL": found.0 = try EtcdJSON.number(&scanner)
+      case "TTL": found.1 = Int64(bitPattern: try EtcdJSON.number(&scanner))
       default: return false
       }
       return true
@@ -159,9 +160,9 @@ package struct EtcdSource: Sendable {
       outcome: .notApplied, retryable: false)
   }
 
-  /// Every change behind a revision, for as long as somebody takes them. Without fragments etcd
-  /// sends up to 1,000 revisions in one response, however large they are.
-  package func changes(after revision: UInt64) async throws(ClientError) -> EtcdChanges {
+  /// Watches all changes after `revision`. Fragmentation is enabled because otherwise etcd sends up
+  /// to 1,000 revisions in one response, regardless of size.
+  package func changes(after revision: UInt64) async throws(ClientError) -> EtcdWatchStream {
     let body = """
       {"create_request":{"key":"AA==","range_end":"AA==","start_revision":"\(revision + 1)",\
       "progress_notify":true,"fragment":true}}
@@ -171,19 +172,19 @@ package struct EtcdSource: Sendable {
     do throws(AttemptFailure) {
       let stream = try await LineStream.open(
         "/v3/watch", body: Array(body.utf8)[...], at: endpoint, on: client.group,
-        connectTimeout: client.configuration.connectTimeout, patience: Limits.etcdSilence,
+        connectTimeout: client.configuration.connectTimeout, timeout: Limits.etcdIdleTimeout,
         encryption: client.encryption, authorization: token)
-      return EtcdChanges(stream, endpoint)
+      return EtcdWatchStream(stream, endpoint)
     } catch {
       throw error.error
     }
   }
 
-  private func ask<Answer>(
+  private func query<Response>(
     _ path: String, _ body: String, wait: Duration = .zero,
-    _ read: (String, inout JSONScanner, inout Answer) throws(JSONFault) -> Bool,
-    into empty: () -> Answer
-  ) async throws(ClientError) -> Answer {
+    _ read: (String, inout JSONScanner, inout Response) throws(JSONError) -> Bool,
+    into empty: () -> Response
+  ) async throws(ClientError) -> Response {
     let (body, token) = (Array(body.utf8), login?.token.withLock { $0 })
     do throws(ClientError) {
       return try await send(path, body, token: token, wait: wait, read, into: empty)
@@ -195,28 +196,28 @@ package struct EtcdSource: Sendable {
     }
   }
 
-  private func send<Answer>(
+  private func send<Response>(
     _ path: String, _ body: [UInt8], token: String?, wait: Duration = .zero,
-    _ read: (String, inout JSONScanner, inout Answer) throws(JSONFault) -> Bool,
-    into empty: () -> Answer
-  ) async throws(ClientError) -> Answer {
+    _ read: (String, inout JSONScanner, inout Response) throws(JSONError) -> Bool,
+    into empty: () -> Response
+  ) async throws(ClientError) -> Response {
     var request = HTTPRequest(.post, path, body: body[...])
     // etcd 3.4 takes the token without a scheme only.
     if let token { request.headers = [("Authorization", token)] }
     request.takesTimeout = false
     request.wait = wait
-    return try await client.perform(request, .read) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
-        var answer = empty()
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
-          try read(name, &scanner, &answer)
+    return try await client.perform(request, .read) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+        var response = empty()
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+          try read(name, &scanner, &response)
         }
-        return answer
+        return response
       }
     }
   }
 
-  private static func text(_ bytes: Bytes) -> String {
+  private static func base64(_ bytes: Bytes) -> String {
     String(decoding: Base64.encoded(bytes), as: UTF8.self)
   }
 }

@@ -9,7 +9,7 @@ extension KeyValueClient {
     var request = HTTPRequest(.post, "/v3/lease/grant", body: Array(body.utf8)[...])
     request.takesTimeout = false
     do throws(ClientError) {
-      try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyFault) in }
+      try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyError) in }
       return true
     } catch {
       guard error.code == .leaseExists else { throw error }
@@ -26,9 +26,9 @@ extension KeyValueClient {
       for id in ids { json.value(id.number) }
       json.endArray()
     }
-    return try await perform(request, .write(ifUnknown: .sendAgain)) { reply throws(ReplyFault) in
-      let times = try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
-        try ReplyReader.member("ttl_ms", &scanner) { scanner throws(JSONFault) in
+    return try await perform(request, .write(ifUnknown: .sendAgain)) { reply throws(ReplyError) in
+      let times = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+        try ReplyReader.member("ttl_ms", &scanner) { scanner throws(JSONError) in
           var times: [UInt64] = []
           try scanner.beginArray()
           while try scanner.nextElement() { times.append(try scanner.readUInt64()) }

@@ -1,24 +1,24 @@
 public import ClientProtocol
 internal import Synchronization
 
-/// A lease that is renewed in the background for as long as this value exists, and that says at
-/// once when it is lost.
+/// A lease that is renewed in the background for as long as this object exists, and that reports
+/// its loss immediately.
 ///
 ///     let lease = try await client.holdLease(.seconds(10))
 ///     try await client.put("workers/7", "here", lease: lease.id)
 ///
-/// Let go of without `revoke`, it ends by itself when its time is over.
+/// If the object is released without `revoke`, the lease expires after its TTL.
 public final class HeldLease: Sendable {
   public let id: LeaseID
-  /// How long it lives after each renewal.
+  /// How long the lease remains valid after each renewal.
   public let timeToLive: Duration
   private let client: KeyValueClient
-  private let term: LeaseTerm
+  private let expiry: LeaseExpiryTracker
   private let renewals: Task<Void, Never>
 
   /// - Parameters:
-  ///   - sent: when the request left that last began its time.
-  ///   - lock: what it is needed for: it is lost with it.
+  ///   - sent: when the latest grant or renewal request was sent.
+  ///   - lock: the lock that the lease backs. Losing the lock counts as losing the lease.
   init(
     _ id: LeaseID, _ timeToLive: Duration, sent: ContinuousClock.Instant,
     holding lock: LockGuard? = nil, of client: KeyValueClient
@@ -26,27 +26,27 @@ public final class HeldLease: Sendable {
     self.id = id
     self.timeToLive = timeToLive
     self.client = client
-    let term = LeaseTerm(end: sent + timeToLive)
-    self.term = term
-    renewals = Task { await client.keep(id, holding: lock, timeToLive, term) }
+    let expiry = LeaseExpiryTracker(end: sent + timeToLive)
+    self.expiry = expiry
+    renewals = Task { await client.keepAlive(id, holding: lock, timeToLive, expiry) }
   }
 
   deinit { renewals.cancel() }
 
-  /// Until then it surely lives, whatever happens to the cluster. Every renewal moves it on.
-  public var end: ContinuousClock.Instant { term.end }
+  /// The earliest time at which the lease can expire, regardless of cluster failures. Each renewal
+  /// advances it.
+  public var end: ContinuousClock.Instant { expiry.end }
 
-  /// Whether it surely lives now.
-  public var isAlive: Bool { term.end > .now }
+  /// Whether the lease is guaranteed not to have expired yet.
+  public var isAlive: Bool { expiry.end > .now }
 
   /// Why the last renewal failed; nil if it succeeded.
-  package var renewalError: ClientError? { term.renewalError }
+  package var renewalError: ClientError? { expiry.renewalError }
 
-  /// Returns when the lease is lost: it was revoked, or its time has passed without a renewal.
-  /// Returns, too, when the waiting task is cancelled.
-  public func untilLost() async { await term.untilOver() }
+  /// Waits until the lease is revoked or expires, or the calling task is canceled.
+  public func untilLost() async { await expiry.waitUntilEnded() }
 
-  /// See `HeldLock.wasLost`.
+  /// Checks with the cluster, by renewing the lease, whether the lease or `lock` has been lost.
   func wasLost(holding lock: LockGuard) async -> Bool {
     guard isAlive else { return true }
     let end = end
@@ -54,8 +54,9 @@ public final class HeldLease: Sendable {
       _ = try await client.renewLease(id, holding: lock)
       return false
     } catch {
-      term.renewalFailed(error)
-      // After `end` it may have expired only while this request waited.
+      expiry.renewalFailed(error)
+      // Past `end`, the lease may have expired during this request, which does not prove an earlier
+      // loss.
       return [.leaseNotFound, .lockLost].contains(error.code) && .now < end
     }
   }
@@ -63,7 +64,7 @@ public final class HeldLease: Sendable {
   /// Ends the lease now, and deletes its keys.
   public func revoke() async throws(ClientError) {
     renewals.cancel()
-    term.finish()
+    expiry.finish()
     do throws(ClientError) {
       try await client.revokeLease(id)
     } catch {
@@ -72,25 +73,25 @@ public final class HeldLease: Sendable {
   }
 }
 
-/// Until when a lease is known to live.
-final class LeaseTerm: Sendable {
+/// Tracks the time until which a lease is known to be valid, and wakes waiters when the lease ends.
+final class LeaseExpiryTracker: Sendable {
   private struct State {
     var end: ContinuousClock.Instant
-    var isOver = false
+    var hasEnded = false
     var renewalError: ClientError?
-    var waiting: [Int: CheckedContinuation<Void, Never>] = [:]
-    var next = 0
+    var waiters: [Int: CheckedContinuation<Void, Never>] = [:]
+    var lastWaiterID = 0
   }
   private let state: Mutex<State>
 
   init(end: ContinuousClock.Instant) { state = Mutex(State(end: end)) }
 
-  /// The past when it is over.
+  /// The earliest expiry time. Never in the future once the lease has ended.
   var end: ContinuousClock.Instant {
-    state.withLock { $0.isOver ? Swift.min($0.end, .now) : $0.end }
+    state.withLock { $0.hasEnded ? Swift.min($0.end, .now) : $0.end }
   }
 
-  /// Of a renewal that was acknowledged.
+  /// Records an acknowledged renewal.
   func extend(to end: ContinuousClock.Instant) {
     state.withLock { state in
       state.end = Swift.max(state.end, end)
@@ -103,77 +104,77 @@ final class LeaseTerm: Sendable {
   func renewalFailed(_ error: ClientError) { state.withLock { $0.renewalError = error } }
 
   func finish() {
-    let waiting = state.withLock { state in
-      state.isOver = true
-      defer { state.waiting = [:] }
-      return state.waiting.values
+    let waiters = state.withLock { state in
+      state.hasEnded = true
+      defer { state.waiters = [:] }
+      return state.waiters.values
     }
-    for continuation in waiting { continuation.resume() }
+    for continuation in waiters { continuation.resume() }
   }
 
-  func untilOver() async {
-    let number = state.withLock { state in
-      state.next += 1
-      return state.next
+  func waitUntilEnded() async {
+    let waiterID = state.withLock { state in
+      state.lastWaiterID += 1
+      return state.lastWaiterID
     }
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
-        let isOver = state.withLock { state in
-          guard !state.isOver, !Task.isCancelled else { return true }
-          state.waiting[number] = continuation
+        let hasEnded = state.withLock { state in
+          guard !state.hasEnded, !Task.isCancelled else { return true }
+          state.waiters[waiterID] = continuation
           return false
         }
-        if isOver { continuation.resume() }
+        if hasEnded { continuation.resume() }
       }
     } onCancel: {
-      state.withLock { $0.waiting.removeValue(forKey: number) }?.resume()
+      state.withLock { $0.waiters.removeValue(forKey: waiterID) }?.resume()
     }
   }
 }
 
 extension KeyValueClient {
-  /// Grants a lease and renews it for as long as the answer is kept.
+  /// Grants a lease and renews it for as long as the returned object is retained.
   public func holdLease(_ timeToLive: Duration) async throws(ClientError) -> HeldLease {
     let sent = ContinuousClock.now
     let lease = try await grantLease(timeToLive)
     return HeldLease(lease.id, lease.duration, sent: sent, of: self)
   }
 
-  /// Renews a lease that there is already, for as long as the answer is kept.
+  /// Renews an existing lease for as long as the returned object is retained.
   public func keepLease(_ id: LeaseID) async throws(ClientError) -> HeldLease {
     let sent = ContinuousClock.now
     return HeldLease(id, try await renewLease(id).duration, sent: sent, of: self)
   }
 
-  /// Renews a lease a third of its time apart, until it is lost.
-  fileprivate func keep(
-    _ id: LeaseID, holding lock: LockGuard?, _ timeToLive: Duration, _ term: LeaseTerm
+  /// Renews a lease every third of its TTL until it is lost.
+  fileprivate func keepAlive(
+    _ id: LeaseID, holding lock: LockGuard?, _ timeToLive: Duration, _ expiry: LeaseExpiryTracker
   ) async {
     await withTaskGroup { group in
-      group.addTask { await self.renew(id, holding: lock, timeToLive, term) }
-      // A renewal may hang for longer than the lease lives.
+      group.addTask { await self.renew(id, holding: lock, timeToLive, expiry) }
+      // Expiry is timed separately because a renewal may hang for longer than the TTL.
       group.addTask {
-        while term.end > .now, !Task.isCancelled {
-          try? await Task.sleep(until: term.end, clock: .continuous)
+        while expiry.end > .now, !Task.isCancelled {
+          try? await Task.sleep(until: expiry.end, clock: .continuous)
         }
       }
       await group.next()
-      if !Task.isCancelled { term.finish() }
+      if !Task.isCancelled { expiry.finish() }
       group.cancelAll()
     }
   }
 
   private func renew(
-    _ id: LeaseID, holding lock: LockGuard?, _ timeToLive: Duration, _ term: LeaseTerm
+    _ id: LeaseID, holding lock: LockGuard?, _ timeToLive: Duration, _ expiry: LeaseExpiryTracker
   ) async {
     while !Task.isCancelled {
       let sent = ContinuousClock.now
       do throws(ClientError) {
-        term.extend(to: sent + (try await renewLease(id, holding: lock)).duration)
+        expiry.extend(to: sent + (try await renewLease(id, holding: lock)).duration)
       } catch {
-        term.renewalFailed(error)
+        expiry.renewalFailed(error)
         guard error.code != .leaseNotFound, error.code != .lockLost else { return }
-        // The next attempt may find the cluster well again.
+        // Retry soon, because the failure may be transient.
         guard (try? await Task.sleep(for: timeToLive / 20)) != nil else { return }
         continue
       }

@@ -2,23 +2,24 @@ internal import BinaryCodec
 public import ClientProtocol
 internal import JSONText
 
-// A lease is a promise with an end: the keys that were put with it go when nobody renews it.
+// A lease expires unless it is renewed within its TTL. The keys attached to it are then deleted.
 extension KeyValueClient {
   /// Grants a lease. `holdLease` also renews it.
   ///
-  /// - Parameter timeToLive: a second at least; how long it lives after each renewal.
+  /// - Parameter timeToLive: how long the lease remains valid after each renewal; at least one
+  ///   second.
   public func grantLease(_ timeToLive: Duration) async throws(ClientError) -> LeaseView {
     var writer = JSONWriter()
     writer.beginObject()
     writer.member("ttl", timeToLive.milliseconds)
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/leases", body: writer.bytes[...])
-    // One that nobody knows of ends by itself.
+    // Retrying is safe: an orphaned lease simply expires.
     return try await lease(request, ifUnknown: .sendAgain)
   }
 
-  /// Its whole time begins anew. Throws `leaseNotFound` when it has ended, and `lockLost` when that
-  /// lock is not held any more.
+  /// Restarts the lease's TTL. Throws `leaseNotFound` if the lease has ended, and `lockLost` if
+  /// `lock` is no longer held.
   @discardableResult
   public func renewLease(
     _ id: LeaseID, holding lock: LockGuard? = nil
@@ -27,13 +28,13 @@ extension KeyValueClient {
     return try await lease(request, ifUnknown: .sendAgain)
   }
 
-  /// Ends it now, and deletes its keys. Throws `leaseNotFound` when it had ended before.
+  /// Revokes the lease and deletes its keys. Throws `leaseNotFound` if it has already ended.
   public func revokeLease(_ id: LeaseID) async throws(ClientError) {
     _ = try await lease(
       HTTPRequest(.delete, "/v1/leases/\(id.number)"), ifUnknown: .sendAgain)
   }
 
-  /// How long it still lives, and its keys; nil when it has ended.
+  /// Returns a lease's remaining time and keys, or nil if it has expired or was revoked.
   public func lease(_ id: LeaseID) async throws(ClientError) -> LeaseView? {
     var keys: [Bytes] = []
     do throws(ClientError) {
@@ -41,8 +42,8 @@ extension KeyValueClient {
         var target = RequestTarget("/v1/leases/\(id.number)")
         if let last = keys.last { target.add("after", bytes: last) }
         let (lease, more) = try await perform(HTTPRequest(.get, target.text), .read) {
-          reply throws(ReplyFault) in
-          try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+          reply throws(ReplyError) in
+          try ReplyReader.document(reply.body) { scanner throws(JSONError) in
             try ReplyReader.leaseWithKeys(&scanner)
           }
         }
@@ -85,8 +86,8 @@ extension KeyValueClient {
       var target = RequestTarget("/v1/leases")
       if let last = all.last { target.add("after", last.id.number) }
       let page = try await perform(HTTPRequest(.get, target.text), .read) {
-        reply throws(ReplyFault) in
-        try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+        reply throws(ReplyError) in
+        try ReplyReader.document(reply.body) { scanner throws(JSONError) in
           try ReplyReader.leases(&scanner)
         }
       }
@@ -98,8 +99,8 @@ extension KeyValueClient {
   private func lease(
     _ request: HTTPRequest, ifUnknown: UnknownOutcome
   ) async throws(ClientError) -> LeaseView {
-    try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.lease(&scanner)
       }
     }
@@ -107,11 +108,11 @@ extension KeyValueClient {
 }
 
 extension LeaseView {
-  /// How long it lives after each renewal.
+  /// The lease's TTL as a `Duration`.
   public var duration: Duration { .milliseconds(Int64(clamping: timeToLive)) }
 }
 
 extension Duration {
-  /// Whole milliseconds, 0 for what is negative.
+  /// The duration in whole milliseconds, or 0 if it is negative.
   var milliseconds: UInt64 { UInt64(clamping: nanoseconds / 1_000_000) }
 }

@@ -1,15 +1,15 @@
 public import BinaryCodec
 public import ClientProtocol
 
-/// A lock that this client has, renewed in the background for as long as this value exists.
+/// A lock held by this client, renewed in the background for as long as this object exists.
 ///
-/// Nobody can be sure of a lock that may have been lost a moment ago. A write that names `proof` is
-/// sure: the store itself refuses it when somebody else has the lock by then.
+/// A lock can be lost before the holder notices. To be safe, pass `proof` with each write: the
+/// store rejects the write if the lock is no longer held.
 public final class HeldLock: Sendable {
   public let name: Bytes
-  /// Larger than that of every holder before.
+  /// The fencing token, which is greater than that of every previous holder.
   public let token: Revision
-  /// Its end is the lock's.
+  /// The lease that backs the lock. The lock is lost when the lease ends.
   public let lease: HeldLease
 
   init(_ name: Bytes, _ token: Revision, _ lease: HeldLease) {
@@ -18,36 +18,36 @@ public final class HeldLock: Sendable {
     self.lease = lease
   }
 
-  /// What a write shows so that it is only done while this lock is held.
+  /// Pass this with a write to make the write conditional on the lock still being held.
   public var proof: LockGuard { LockGuard(name: name, token: token) }
 
-  /// Whether it is surely held now.
+  /// Whether the lock's lease is guaranteed not to have expired yet.
   public var isHeld: Bool { lease.isAlive }
 
-  /// Returns when the lock is lost, or when the waiting task is cancelled. That its key was deleted
-  /// by hand is noticed at the next renewal, after a third of its time.
+  /// Waits until the lock is lost or the calling task is canceled. Manual deletion of the lock's
+  /// key is detected at the next renewal, within a third of the TTL.
   public func untilLost() async { await lease.untilLost() }
 
-  /// Whether it was lost at some time up to now. Unlike `isHeld` it asks the cluster, and so finds
-  /// a revocation since the last renewal.
+  /// Whether the lock has been lost. Unlike `isHeld`, this queries the cluster, so it detects a
+  /// revocation since the last renewal.
   package func wasLost() async -> Bool { await lease.wasLost(holding: proof) }
 
-  /// Gives it back: the next one in the queue has it.
+  /// Releases the lock, which passes to the next waiter.
   public func release() async throws(ClientError) {
-    // Its keys are all that the lock is.
+    // The lock consists only of keys attached to the lease, so revoking the lease releases it.
     try await lease.revoke()
   }
 }
 
-/// How a lock is asked for.
+/// The options for acquiring a lock.
 public struct LockRequest: Hashable, Sendable {
-  /// How long it is kept when its holder is not heard of; a second at least.
+  /// How long the lock stays held after its last renewal; at least one second.
   public var timeToLive: Duration
-  /// How long to wait for it; in the order in which it was asked for.
+  /// How long to wait for the lock. Waiters are served in arrival order.
   public var wait: Duration
-  /// How many may have it at a time. All who ask must say the same.
+  /// The maximum number of concurrent holders. All contenders must use the same value.
   public var slots: Int
-  /// What others read of whoever has it; with several slots nobody says anything.
+  /// A value that the holder publishes to other clients. Not supported with more than one slot.
   public var value: Bytes
 
   public init(

@@ -2,14 +2,14 @@ public import BinaryCodec
 public import ClientProtocol
 internal import RaftTypes
 
-// An election is a lock whose holder says something: the leader. So it is asked for as a lock
-// (`/v1/locks`) and stands where those of `/v1/elections` and of etcd's clients do: all of them
-// exclude each other.
+// An election is a lock whose holder, the leader, publishes a value. It is acquired through
+// `/v1/locks` and uses the same keys as `/v1/elections` and etcd's clients, so all three are
+// mutually exclusive.
 extension KeyValueClient {
-  /// Stands for election and returns once this client leads. Throws `locked` when others do for
-  /// longer than `request.wait`.
+  /// Campaigns in an election and returns once this client is the leader. Throws `locked` if that
+  /// takes longer than `request.wait`.
   ///
-  /// - Parameter value: what others read of the leader, its address for example.
+  /// - Parameter value: the value to publish as leader, such as an address.
   public func campaign(
     _ name: some Storable, value: some Storable, _ request: LockRequest = LockRequest()
   ) async throws(ClientError) -> HeldLock {
@@ -18,16 +18,16 @@ extension KeyValueClient {
     return try await lock(name, request)
   }
 
-  /// Does something while this client leads, and resigns. When leadership is lost meanwhile, the
-  /// task of `body` is cancelled, and `lockLost` is thrown.
+  /// Runs `body` as the leader, then resigns. If leadership is lost meanwhile, `body` is canceled
+  /// and `lockLost` is thrown.
   public func withLeadership<Result: Sendable>(
     of name: some Storable, value: some Storable, _ request: LockRequest = LockRequest(),
     _ body: @escaping @Sendable (HeldLock) async throws -> Result
   ) async throws -> Result {
-    try await campaign(name, value: value, request).during(body)
+    try await campaign(name, value: value, request).runAndRelease(body)
   }
 
-  /// Who leads; nil: nobody.
+  /// Returns the election's current leader, or nil if there is none.
   public func leader(of name: some Storable) async throws(ClientError) -> LeaderView? {
     let election = LockGuard(name: name.storedBytes, token: Revision(0))
     var items: [KeyValue] = []
@@ -35,63 +35,67 @@ extension KeyValueClient {
     return LeaderView(items, of: election)
   }
 
-  /// Who leads, and who does after each change; nil while nobody does.
+  /// Yields the current leader, then each change of leader. An element is nil while there is no
+  /// leader.
   public func leaders(of name: some Storable) -> LeaderSequence {
     let election = LockGuard(name: name.storedBytes, token: Revision(0))
-    return LeaderSequence(election: election, places: mirror(election.places))
+    return LeaderSequence(election: election, candidates: mirror(election.places))
   }
 }
 
 /// The leader of an election as others see it.
 public struct LeaderView: Hashable, Sendable {
-  /// Larger than that of every leader before.
+  /// The fencing token, which is greater than that of every previous leader.
   public let token: Revision
-  /// What it says of itself.
+  /// The value published by the leader.
   public let value: Bytes
 
-  /// The first who came leads. Those who stand at `a/b` do not stand at `a`.
+  /// The oldest candidate is the leader. Candidates of a nested election such as `a/b` do not count
+  /// for `a`.
   fileprivate init?(_ items: [KeyValue], of election: LockGuard) {
-    let places = items.filter { election.isPlace($0.key) }
-    guard let first = places.min(by: { $0.createRevision < $1.createRevision }) else { return nil }
+    let candidates = items.filter { election.isPlace($0.key) }
+    guard let first = candidates.min(by: { $0.createRevision < $1.createRevision }) else {
+      return nil
+    }
     token = first.createRevision
     value = first.value
   }
 
-  /// The value as text; what is no UTF-8 becomes the replacement character.
+  /// The value as text. Invalid UTF-8 becomes the replacement character.
   public var valueText: String { String(decoding: value, as: UTF8.self) }
 }
 
 /// The leaders of an election, one after the other; see `KeyValueClient.leaders`.
 public struct LeaderSequence: AsyncSequence, Sendable {
-  /// Nil: nobody leads.
+  /// An element is nil while there is no leader.
   public typealias Element = LeaderView?
-  /// What ends the sequence.
+  /// The error that iteration can throw.
   public typealias Failure = ClientError
 
   let election: LockGuard
-  let places: MirrorSequence
+  let candidates: MirrorSequence
 
-  /// Asks for nothing before the first `next`.
+  /// No request is sent until the first call to `next`.
   public func makeAsyncIterator() -> Iterator {
-    Iterator(election: election, places: places.makeAsyncIterator())
+    Iterator(election: election, candidates: candidates.makeAsyncIterator())
   }
 
-  /// No lock: one task iterates.
+  /// Not thread-safe: iterate from a single task.
   public struct Iterator: AsyncIteratorProtocol {
     private let election: LockGuard
-    private var places: MirrorSequence.Iterator
+    private var candidates: MirrorSequence.Iterator
     private var last: LeaderView??
 
-    fileprivate init(election: LockGuard, places: MirrorSequence.Iterator) {
+    fileprivate init(election: LockGuard, candidates: MirrorSequence.Iterator) {
       self.election = election
-      self.places = places
+      self.candidates = candidates
     }
 
     /// The leader now, then after each change; nil once the task was cancelled.
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async throws(ClientError) -> LeaderView?? {
-      while let keys = try await places.next() {
+      while let keys = try await candidates.next() {
         let leader = LeaderView(keys.all, of: election)
         guard last != .some(leader) else { continue }
         last = .some(leader)

@@ -5,52 +5,54 @@ internal import JSONText
 internal import RaftTypes
 
 extension KeyValueClient {
-  /// Takes a lock, or waits for it. Throws `locked` when others have it for longer than that.
+  /// Acquires a lock. Throws `locked` if it does not become available within `request.wait`.
   public func lock(
     _ name: some Storable, _ request: LockRequest = LockRequest()
   ) async throws(ClientError) -> HeldLock {
     let name = name.storedBytes
-    let end = ContinuousClock.now + request.wait
-    // Under its name a request that comes again finds its place in the queue.
-    var place = names.next(at: .now)
-    var (outage, failures) = (Outage(configuration), 0)
-    var dice = Dice(seed: .random(in: .min ... .max))
+    let deadline = ContinuousClock.now + request.wait
+    // A retry with the same idempotency key keeps its position in the queue.
+    var idempotencyKey = idempotencyKeys.next(at: .now)
+    var (outage, failures) = (OutageTracker(configuration), 0)
+    var random = SeededRandom(seed: .random(in: .min ... .max))
     while true {
       let sent = ContinuousClock.now
-      let left = Swift.max(.zero, end - sent)
+      let remaining = Swift.max(.zero, deadline - sent)
       let grant: LockGrant
       do throws(ClientError) {
         grant = try await perform(
-          .lock(name, request, wait: left), .write(ifUnknown: .fail), named: place
-        ) { reply throws(ReplyFault) in
-          try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+          .lock(name, request, wait: remaining), .write(ifUnknown: .fail),
+          idempotencyKey: idempotencyKey
+        ) { reply throws(ReplyError) in
+          try ReplyReader.document(reply.body) { scanner throws(JSONError) in
             try ReplyReader.grant(&scanner)
           }
         }
       } catch {
-        let isPlaceLost = error.code == .leaseNotFound
-        guard error.outcome == .unknown || isPlaceLost, left > Limits.leastAttempt,
+        let lostQueuePosition = error.code == .leaseNotFound
+        guard error.outcome == .unknown || lostQueuePosition, remaining > Limits.minAttemptTime,
           !Task.isCancelled
         else { throw error }
-        if isPlaceLost { place = names.next(at: .now) }
+        if lostQueuePosition { idempotencyKey = idempotencyKeys.next(at: .now) }
         // A request that lasted so long was waiting in the queue.
-        if .now - sent > configuration.deadline + Limits.watchSilence {
+        if .now - sent > configuration.deadline + Limits.watchIdleTimeout {
           outage.end()
           failures = 0
         }
         failures += 1
-        _ = outage.record(AttemptFailure(ended: error), at: .now)
-        try? await Task.sleep(for: configuration.backoff.wait(before: failures, floor: nil, &dice))
+        _ = outage.record(AttemptFailure(streamError: error), at: .now)
+        try? await Task.sleep(
+          for: configuration.backoff.wait(before: failures, floor: nil, &random))
         continue
       }
       outage.end()
-      return try await hold(name, grant, request.timeToLive, sent: sent)
+      return try await makeHeldLock(name, grant, request.timeToLive, sent: sent)
     }
   }
 
-  /// A lock that was waited for began its time some while after it was asked for: a renewal says
-  /// since when it is ours.
-  private func hold(
+  /// After a long wait the lease's TTL started well after `sent`, so the lease is renewed first to
+  /// get an accurate expiry time.
+  private func makeHeldLock(
     _ name: Bytes, _ grant: LockGrant, _ timeToLive: Duration, sent: ContinuousClock.Instant
   ) async throws(ClientError) -> HeldLock {
     var sent = sent
@@ -66,25 +68,26 @@ extension KeyValueClient {
 }
 
 extension KeyValueClient {
-  /// Does something while this client has the lock, and gives it back.
+  /// Runs `body` while holding the lock, then releases it.
   ///
   ///     try await client.withLock("nightly", LockRequest(wait: .seconds(60))) { lock in
   ///       let runs = try await client.add(to: "reports/count")
   ///       try await client.put("reports/last", "run \(runs.value)", holding: lock.proof)
   ///     }
   ///
-  /// When the lock is lost meanwhile, the task of `body` is cancelled, and `lockLost` is thrown.
+  /// If the lock is lost meanwhile, `body` is canceled and `lockLost` is thrown.
   public func withLock<Result: Sendable>(
     _ name: some Storable, _ request: LockRequest = LockRequest(),
     _ body: @escaping @Sendable (HeldLock) async throws -> Result
   ) async throws -> Result {
-    try await lock(name, request).during(body)
+    try await lock(name, request).runAndRelease(body)
   }
 }
 
 extension HeldLock {
-  /// Does something while this is held, and gives it back.
-  func during<Result: Sendable>(
+  /// Runs `body`, then releases the lock. If the lock is lost first, cancels `body` and throws
+  /// `lockLost`.
+  func runAndRelease<Result: Sendable>(
     _ body: @escaping @Sendable (HeldLock) async throws -> Result
   ) async throws -> Result {
     let result: Result? = try await withThrowingTaskGroup(of: Result?.self) { group in
@@ -114,14 +117,14 @@ extension HeldLock {
 
 extension HTTPRequest {
   fileprivate static func lock(
-    _ name: Bytes, _ wish: LockRequest, wait: Duration
+    _ name: Bytes, _ options: LockRequest, wait: Duration
   ) -> HTTPRequest {
     var writer = JSONWriter()
     writer.beginObject()
-    writer.member("ttl", wish.timeToLive.milliseconds)
+    writer.member("ttl", options.timeToLive.milliseconds)
     writer.member("wait", wait.milliseconds)
-    if wish.slots != 1 { writer.member("slots", UInt64(clamping: wish.slots)) }
-    if !wish.value.isEmpty { writer.member("value", data: wish.value) }
+    if options.slots != 1 { writer.member("slots", UInt64(clamping: options.slots)) }
+    if !options.value.isEmpty { writer.member("value", data: options.value) }
     writer.endObject()
     let target = RequestTarget("/v1/locks", key: name)
     var request = HTTPRequest(.post, target.text, body: writer.bytes[...])

@@ -3,10 +3,10 @@ public import ClientProtocol
 internal import RaftTypes
 
 extension LockGuard {
-  /// As the header `If-Lock` names it: `name@token`, the name percent-encoded.
+  /// The value of the `If-Lock` header: `name@token`, with the name percent-encoded.
   public var headerText: String { "\(RequestTarget.percentEncoded(name))@\(token.number)" }
 
-  /// Nil when `text` is no such header.
+  /// Returns nil if `text` is not a valid `If-Lock` header value.
   public init?(headerText text: String) {
     let bytes = Array(text.utf8)
     guard let at = bytes.lastIndex(of: UInt8(ascii: "@")), at > 0,

@@ -3,24 +3,24 @@ internal import JSONText
 public import RaftTypes
 
 extension KeyValueClient {
-  /// The cluster as the answering node sees it.
+  /// Returns the cluster status as seen by the responding node.
   public func status() async throws(ClientError) -> ClusterStatus {
     try await statusDocument().0
   }
 
-  /// Hands leadership to `target`, or to the best follower; returns the new leader.
+  /// Transfers leadership to `target`, or to the best follower, and returns the new leader.
   ///
-  /// A lost reply is `unknown`: ask `status` before trying again.
+  /// After a lost reply the outcome is `unknown`: check `status` before retrying.
   public func transferLeadership(to target: NodeID?) async throws(ClientError) -> NodeID {
     var writer = JSONWriter()
     writer.beginObject()
     if let target { writer.member("to", target.number) }
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/cluster/leader/transfer", body: writer.bytes[...])
-    return try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    return try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         var leader: UInt64?
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
           guard name == "leader" else { return false }
           leader = try scanner.readUInt64()
           return true
@@ -30,15 +30,15 @@ extension KeyValueClient {
     }
   }
 
-  /// Raises the cluster to the newest level that all its members' programs know, and returns it.
-  /// There is no way back; docs/guides/UPGRADING.md says what it is good for.
-  public func upgrade() async throws(ClientError) -> Level {
+  /// Raises the cluster to the highest feature level that all members support, and returns that
+  /// level. This is irreversible; see docs/guides/UPGRADING.md.
+  public func upgrade() async throws(ClientError) -> FeatureLevel {
     let request = HTTPRequest(.post, "/v1/cluster/upgrade")
-    // Where it was done already, nothing changes.
-    return try await perform(request, .write(ifUnknown: .sendAgain)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
-        var level: Level?
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+    // The upgrade is idempotent.
+    return try await perform(request, .write(ifUnknown: .sendAgain)) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+        var level: FeatureLevel?
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
           guard name == "level" else { return false }
           level = try ReplyReader.level(&scanner)
           return true
@@ -48,15 +48,16 @@ extension KeyValueClient {
     }
   }
 
-  /// Has the leader write a snapshot of its state now, and waits for it, a minute at most.
+  /// Makes the leader write a snapshot now, and waits up to a minute for it.
   ///
-  /// - Parameter ifUnknown: a second snapshot does no harm; of a large state it takes time.
+  /// - Parameter ifUnknown: whether to retry after a lost reply. A second snapshot is harmless, but
+  ///   slow for a large store.
   public func takeSnapshot(
     ifUnknown: UnknownOutcome = .sendAgain
-  ) async throws(ClientError) -> SnapshotAnswer {
+  ) async throws(ClientError) -> SnapshotResponse {
     let request = HTTPRequest(.post, "/v1/snapshot")
-    return try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    return try await perform(request, .write(ifUnknown: ifUnknown)) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.snapshot(&scanner)
       }
     }
@@ -64,24 +65,24 @@ extension KeyValueClient {
 }
 
 extension KeyValueClient {
-  /// `status`, and the document it was read from.
+  /// Returns the cluster status together with the raw JSON response.
   package func statusDocument() async throws(ClientError) -> (ClusterStatus, [UInt8]) {
-    try await perform(HTTPRequest(.get, "/v1/cluster"), .read) { reply throws(ReplyFault) in
-      let status = try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    try await perform(HTTPRequest(.get, "/v1/cluster"), .read) { reply throws(ReplyError) in
+      let status = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.clusterStatus(&scanner)
       }
       return (status, reply.body)
     }
   }
 
-  /// The longest key and the longest value that the answering node takes, in bytes.
-  package func longestRecord() async throws(ClientError) -> (key: UInt64, value: UInt64) {
+  /// The maximum key and value sizes that the responding node accepts, in bytes.
+  package func recordSizeLimits() async throws(ClientError) -> (key: UInt64, value: UInt64) {
     var request = HTTPRequest(.get, "/v1/cluster/limits")
     request.takesTimeout = false
-    return try await perform(request, .read) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    return try await perform(request, .read) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         var (key, value): (UInt64?, UInt64?) = (nil, nil)
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
           switch name {
           case "key_bytes": key = try scanner.readUInt64()
           case "value_bytes": value = try scanner.readUInt64()

@@ -3,7 +3,7 @@ internal import JSONText
 package import NIOCore
 package import RaftTypes
 
-// Each node responds for itself: configure the client with the one endpoint that is meant.
+// These calls are node-local: configure the client with only the endpoint of the target node.
 extension KeyValueClient {
   /// The other recovery epochs that the node knows.
   package func epochReport() async throws(ClientError) -> EpochReport {

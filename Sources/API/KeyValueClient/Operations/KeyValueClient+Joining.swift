@@ -1,13 +1,13 @@
 internal import ClientProtocol
 internal import JSONText
 
-/// What a machine is given that joins an encrypted cluster.
-package struct JoinAnswer: Sendable {
-  /// The number of the new node.
+/// The node ID and CA material issued to a host that joins a TLS cluster.
+package struct JoinResponse: Sendable {
+  /// The ID of the new node.
   package let node: UInt64
-  /// The index of the membership that stands now.
-  package let since: UInt64
-  /// Of the cluster's authority, in PEM.
+  /// The log index of the current membership configuration.
+  package let membershipIndex: UInt64
+  /// The cluster's CA certificate in PEM. `key` is its private key.
   package let certificate: String
   package let key: String
 }
@@ -17,14 +17,14 @@ extension KeyValueClient {
   package func sharedSettings() async throws(ClientError) -> [String: String] {
     var request = HTTPRequest(.get, "/v1/cluster/settings")
     request.takesTimeout = false
-    return try await read(request) { scanner throws(JSONFault) in
+    return try await read(request) { scanner throws(JSONError) in
       var settings: [String: String] = [:]
-      try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+      try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
         guard name == "settings" else { return false }
         try scanner.beginArray()
         while try scanner.nextElement() {
           var fields: [String: String] = [:]
-          try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+          try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
             guard name == "key" || name == "value" else { return false }
             fields[name] = try scanner.readString()
             return true
@@ -47,31 +47,31 @@ extension KeyValueClient {
     try await send(request, ifUnknown: .sendAgain)
   }
 
-  /// Uses up the token with this secret.
-  package func join(secret: String) async throws(ClientError) -> JoinAnswer {
+  /// Redeems the single-use join token with this secret.
+  package func join(secret: String) async throws(ClientError) -> JoinResponse {
     var writer = JSONWriter()
     writer.beginObject()
     writer.member("secret", secret)
     writer.endObject()
     var request = HTTPRequest(.post, "/v1/cluster/join", body: writer.bytes[...])
     request.takesTimeout = false
-    return try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
-        var (node, since): (UInt64?, UInt64?)
+    return try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+        var (node, membershipIndex): (UInt64?, UInt64?)
         var (certificate, key): (String?, String?)
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
           switch name {
           case "id": node = try scanner.readUInt64()
-          case "since": since = try scanner.readUInt64()
+          case "since": membershipIndex = try scanner.readUInt64()
           case "certificate": certificate = try scanner.readString()
           case "key": key = try scanner.readString()
           default: return false
           }
           return true
         }
-        return JoinAnswer(
+        return JoinResponse(
           node: try ReplyReader.required(node, "id"),
-          since: try ReplyReader.required(since, "since"),
+          membershipIndex: try ReplyReader.required(membershipIndex, "since"),
           certificate: try ReplyReader.required(certificate, "certificate"),
           key: try ReplyReader.required(key, "key"))
       }

@@ -2,39 +2,42 @@ public import ClientProtocol
 internal import JSONText
 public import RaftTypes
 
-// Each change is answered once its first configuration is committed; what follows is the leader's
-// own to do, and `members` shows it. A lost reply is `unknown`: ask `members` before trying again.
+// A membership change returns once its first configuration entry is committed. The leader completes
+// the remaining steps, and `members` shows the progress. After a lost reply the outcome is
+// `unknown`: check `members` before retrying.
 extension KeyValueClient {
-  /// Who belongs to the cluster.
-  public func members() async throws(ClientError) -> MembershipAnswer {
+  /// Returns the cluster's membership.
+  public func members() async throws(ClientError) -> MembershipResponse {
     try await membersDocument().0
   }
 
-  /// Takes `node`, as it described itself, into the cluster.
+  /// Adds a node to the cluster, using the identity that it reported through `node()`.
   ///
   /// - Parameters:
-  ///   - peerAddress: `host:port` where the other members reach it.
-  ///   - clientAddress: `host:port` where clients do.
+  ///   - peerAddress: the node's `host:port` for other members.
+  ///   - clientAddress: the node's `host:port` for clients.
   @discardableResult
   public func addMember(
-    _ node: NodeAnswer, peerAddress: String, clientAddress: String, as aim: MemberAim = .voter
-  ) async throws(ClientError) -> MembershipAnswer {
-    let place = MemberPlace(id: node.id, peerAddress: peerAddress, clientAddress: clientAddress)
-    return try await addMember(place, on: node.disk, as: aim)
+    _ node: NodeInfoResponse, peerAddress: String, clientAddress: String,
+    as targetRole: MemberTargetRole = .voter
+  ) async throws(ClientError) -> MembershipResponse {
+    let endpoints = MemberEndpoints(
+      id: node.id, peerAddress: peerAddress, clientAddress: clientAddress)
+    return try await addMember(endpoints, on: node.disk, as: targetRole)
   }
 
-  /// The same for a node that adds itself.
+  /// Adds a member by its endpoints and disk incarnation. Used by a node that adds itself.
   @discardableResult
   package func addMember(
-    _ place: MemberPlace, on disk: DiskIncarnation, as aim: MemberAim
-  ) async throws(ClientError) -> MembershipAnswer {
+    _ endpoints: MemberEndpoints, on disk: DiskIncarnation, as targetRole: MemberTargetRole
+  ) async throws(ClientError) -> MembershipResponse {
     var writer = JSONWriter()
     writer.beginObject()
-    writer.member("id", place.id.number)
-    writer.member("peer", place.peerAddress)
-    writer.member("client", place.clientAddress)
+    writer.member("id", endpoints.id.number)
+    writer.member("peer", endpoints.peerAddress)
+    writer.member("client", endpoints.clientAddress)
     writer.member("disk", disk.description)
-    switch aim {
+    switch targetRole {
     case .voter: break
     case .learner: writer.member("learner", true)
     case .replacement(let old): writer.member("replace", old.number)
@@ -44,24 +47,23 @@ extension KeyValueClient {
       HTTPRequest(.post, "/v1/cluster/members", body: writer.bytes[...]))
   }
 
-  /// This learner becomes a voter once it has caught up.
+  /// Promotes a learner to voter once it has caught up.
   @discardableResult
-  public func promoteMember(_ id: NodeID) async throws(ClientError) -> MembershipAnswer {
+  public func promoteMember(_ id: NodeID) async throws(ClientError) -> MembershipResponse {
     try await change(HTTPRequest(.post, "/v1/cluster/members/\(id.number)/promote"))
   }
 
-  /// This voter becomes a learner.
+  /// Demotes a voter to learner.
   @discardableResult
-  public func demoteMember(_ id: NodeID) async throws(ClientError) -> MembershipAnswer {
+  public func demoteMember(_ id: NodeID) async throws(ClientError) -> MembershipResponse {
     try await change(HTTPRequest(.post, "/v1/cluster/members/\(id.number)/demote"))
   }
 
-  /// This member is looked for at other addresses, `host:port` each: its machine has moved, or is
-  /// about to.
+  /// Changes a member's peer and client addresses (`host:port`), before or after its host moves.
   @discardableResult
   public func moveMember(
     _ id: NodeID, peerAddress: String, clientAddress: String
-  ) async throws(ClientError) -> MembershipAnswer {
+  ) async throws(ClientError) -> MembershipResponse {
     var writer = JSONWriter()
     writer.beginObject()
     writer.member("peer", peerAddress)
@@ -72,24 +74,24 @@ extension KeyValueClient {
         .post, "/v1/cluster/members/\(id.number)/address", body: writer.bytes[...]))
   }
 
-  /// This member leaves; a leader hands over as it goes.
+  /// Removes a member. A leader that is removed transfers leadership.
   @discardableResult
-  public func removeMember(_ id: NodeID) async throws(ClientError) -> MembershipAnswer {
+  public func removeMember(_ id: NodeID) async throws(ClientError) -> MembershipResponse {
     try await change(HTTPRequest(.delete, "/v1/cluster/members/\(id.number)"))
   }
 
-  /// What the first endpoint that answers says of itself.
-  public func node() async throws(ClientError) -> NodeAnswer {
-    try await perform(HTTPRequest(.get, "/v1/status"), .read) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
-        try ReplyReader.nodeAnswer(&scanner)
+  /// Returns the identity of the first node that responds.
+  public func node() async throws(ClientError) -> NodeInfoResponse {
+    try await perform(HTTPRequest(.get, "/v1/status"), .read) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+        try ReplyReader.nodeInfo(&scanner)
       }
     }
   }
 
-  private func change(_ request: HTTPRequest) async throws(ClientError) -> MembershipAnswer {
-    try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+  private func change(_ request: HTTPRequest) async throws(ClientError) -> MembershipResponse {
+    try await perform(request, .write(ifUnknown: .fail)) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.membership(&scanner)
       }
     }
@@ -97,10 +99,10 @@ extension KeyValueClient {
 }
 
 extension KeyValueClient {
-  /// `members`, and the document it was read from.
-  package func membersDocument() async throws(ClientError) -> (MembershipAnswer, [UInt8]) {
-    try await perform(HTTPRequest(.get, "/v1/cluster/members"), .read) { reply throws(ReplyFault) in
-      let membership = try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+  /// Returns the membership together with the raw JSON response.
+  package func membersDocument() async throws(ClientError) -> (MembershipResponse, [UInt8]) {
+    try await perform(HTTPRequest(.get, "/v1/cluster/members"), .read) { reply throws(ReplyError) in
+      let membership = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.membership(&scanner)
       }
       return (membership, reply.body)

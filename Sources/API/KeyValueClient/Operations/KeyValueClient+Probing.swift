@@ -7,7 +7,7 @@ extension KeyValueClient {
   /// and the response may take the configured deadline.
   /// - Parameter peer: the node's peer address, which is tried if `endpoint` is absent. A firewall
   ///   may block the client port of a node that takes part in its cluster.
-  package func probe(_ endpoint: Endpoint, peer: Endpoint? = nil) async -> Liveness {
+  package func probe(_ endpoint: Endpoint, peer: Endpoint? = nil) async -> LivenessProbeResult {
     let result = await withConnection(to: endpoint) { await status(over: $0) }
     guard result.isAbsent, let peer else { return result }
     let second = await withConnection(to: peer) { _ in
@@ -17,8 +17,8 @@ extension KeyValueClient {
   }
 
   private func withConnection(
-    to endpoint: Endpoint, _ body: (Connection) async -> Liveness
-  ) async -> Liveness {
+    to endpoint: Endpoint, _ body: (Connection) async -> LivenessProbeResult
+  ) async -> LivenessProbeResult {
     do {
       let connection = try await Connection.connect(
         endpoint, on: group, timeout: TimeAmount(configuration.deadline), encryption: encryption
@@ -26,18 +26,18 @@ extension KeyValueClient {
       defer { connection.close() }
       return await body(connection)
     } catch let error as Connection.DialError {
-      return Liveness(dialError: error.cause)
+      return LivenessProbeResult(dialError: error.cause)
     } catch {
-      return .alive("TLS handshake failed: \(Self.withoutAdvice(error.inFewWords))")
+      return .alive("TLS handshake failed: \(Self.withoutAdvice(error.shortDescription))")
     }
   }
 
-  private func status(over connection: Connection) async -> Liveness {
+  private func status(over connection: Connection) async -> LivenessProbeResult {
     let request = HTTPRequest(
       .get, "/v1/status",
       headers: configuration.authorization.map { [(name: "Authorization", value: $0)] } ?? [])
     let reply: HTTPReply
-    do throws(ExchangeFailure) {
+    do throws(ExchangeError) {
       reply = try await connection.exchange(request, timeout: TimeAmount(configuration.deadline))
     } catch {
       return .alive(Self.withoutAdvice(error.description))
@@ -46,10 +46,10 @@ extension KeyValueClient {
       let message = ErrorReply.read(reply.body).map { ": " + Self.withoutAdvice($0.message) }
       return .alive("HTTP \(reply.status)\(message ?? "")")
     }
-    do throws(ReplyFault) {
+    do throws(ReplyError) {
       return .node(
-        try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
-          try ReplyReader.nodeAnswer(&scanner)
+        try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+          try ReplyReader.nodeInfo(&scanner)
         })
     } catch {
       return .alive(error.description)

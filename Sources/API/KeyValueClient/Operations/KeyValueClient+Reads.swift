@@ -4,7 +4,7 @@ internal import JSONText
 internal import RaftTypes
 
 extension KeyValueClient {
-  /// The key as it stands, or as it stood at `revision`; nil when it did not exist.
+  /// Reads a key, at `revision` if one is given. Returns nil if the key does not exist.
   public func get(
     _ key: Bytes, revision: Revision? = nil, consistency: Consistency = .linearizable
   ) async throws(ClientError) -> KeyValue? {
@@ -12,8 +12,8 @@ extension KeyValueClient {
     if let revision { target.add("revision", revision.number) }
     target.add(consistency)
     do {
-      return try await perform(HTTPRequest(.get, target.text), .read) { reply throws(ReplyFault) in
-        try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+      return try await perform(HTTPRequest(.get, target.text), .read) { reply throws(ReplyError) in
+        try ReplyReader.document(reply.body) { scanner throws(JSONError) in
           try ReplyReader.keyValue(&scanner)
         }
       }
@@ -22,7 +22,7 @@ extension KeyValueClient {
     }
   }
 
-  /// The same for text, or for bytes in another shape.
+  /// Reads a key given as text or any other `Storable` value.
   @_disfavoredOverload
   public func get(
     _ key: some Storable, revision: Revision? = nil, consistency: Consistency = .linearizable
@@ -30,16 +30,16 @@ extension KeyValueClient {
     try await get(key.storedBytes, revision: revision, consistency: consistency)
   }
 
-  /// One page of a range. The server may end it earlier than `limit` and `maxBytes` say; `more` is
-  /// what counts.
+  /// Reads one page of a range. The server may return less than `limit` and `maxBytes` allow, so
+  /// check `more`.
   public func page(
     _ query: RangeQuery, consistency: Consistency = .linearizable
   ) async throws(ClientError) -> RangeResult {
     try await page(query, from: nil, consistency).result
   }
 
-  /// - Parameter cursor: what the page before ended with: the server goes on there, and does not
-  ///   count the range again, which would mean walking it with every page.
+  /// - Parameter cursor: the previous page's cursor. The server resumes there without recounting
+  ///   the range, which would take a full scan per page.
   func page(
     _ query: RangeQuery, from cursor: Bytes?, _ consistency: Consistency
   ) async throws(ClientError) -> RangePage {
@@ -48,7 +48,7 @@ extension KeyValueClient {
       target.add(query.range)
       target.add("cursor", bytes: cursor)
     } else {
-      target.add(query.range.behind(query.after, query.order))
+      target.add(query.range.following(query.after, query.order))
     }
     if let revision = query.revision { target.add("revision", revision.number) }
     if query.order == .descending { target.add("order", "descending") }
@@ -60,8 +60,8 @@ extension KeyValueClient {
     if let limit = query.limit { target.add("limit", UInt64(limit)) }
     if let bytes = query.maxBytes { target.add("max_bytes", UInt64(bytes)) }
     target.add(consistency)
-    return try await perform(HTTPRequest(.get, target.text), .read) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    return try await perform(HTTPRequest(.get, target.text), .read) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.page(&scanner)
       }
     }
@@ -76,11 +76,12 @@ extension KeyValueClient {
   }
 }
 
-/// The items of a range; see `KeyValueClient.range`. Each iteration reads anew.
+/// The key-value pairs of a range, as returned by `KeyValueClient.range`. Each iteration reads them
+/// again.
 public struct RangeSequence: AsyncSequence, Sendable {
   /// One key with its value and revisions.
   public typealias Element = KeyValue
-  /// What ends the iteration; the items before it stay valid.
+  /// The error that iteration can throw. Items delivered before it remain valid.
   public typealias Failure = ClientError
 
   let client: KeyValueClient
@@ -92,7 +93,7 @@ public struct RangeSequence: AsyncSequence, Sendable {
     Iterator(client: client, query: query, consistency: consistency)
   }
 
-  /// Holds one page and asks for the next when it is used up. No lock: one task iterates.
+  /// Buffers one page and fetches the next on demand. Not thread-safe: iterate from a single task.
   public struct Iterator: AsyncIteratorProtocol {
     let client: KeyValueClient
     var query: RangeQuery
@@ -100,39 +101,41 @@ public struct RangeSequence: AsyncSequence, Sendable {
     private var page: [KeyValue] = []
     private var cursor: Bytes?
     private var next = 0
-    /// Items still wanted; nil: all.
-    private var left: UInt32?
+    /// The number of items left to fetch, or nil if there is no limit.
+    private var remaining: UInt32?
     private var isDone = false
 
     init(client: KeyValueClient, query: RangeQuery, consistency: Consistency) {
       self.client = client
       self.query = query
       self.consistency = consistency
-      left = query.limit
+      remaining = query.limit
     }
 
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async throws(ClientError) -> KeyValue? {
       while next == page.count {
-        guard !isDone, left != 0 else { return nil }
-        query.limit = Swift.min(left ?? Limits.pageItems, Limits.pageItems)
-        take(try await client.page(query, from: cursor, consistency))
+        guard !isDone, remaining != 0 else { return nil }
+        query.limit = Swift.min(remaining ?? Limits.pageItems, Limits.pageItems)
+        accept(try await client.page(query, from: cursor, consistency))
       }
       defer { next += 1 }
       return page[next]
     }
 
-    private mutating func take(_ answer: RangePage) {
-      let result = answer.result
+    private mutating func accept(_ response: RangePage) {
+      let result = response.result
       page = result.items
-      cursor = answer.cursor
+      cursor = response.cursor
       next = 0
       // Later pages read the first one's revision: together they are one consistent view.
       query.revision = query.revision ?? result.readRevision
       query.after = page.last?.key
       isDone = !result.more || page.isEmpty
-      if let wanted = left { left = wanted - Swift.min(wanted, UInt32(clamping: page.count)) }
+      if let wanted = remaining {
+        remaining = wanted - Swift.min(wanted, UInt32(clamping: page.count))
+      }
     }
   }
 }

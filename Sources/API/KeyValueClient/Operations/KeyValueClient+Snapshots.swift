@@ -3,28 +3,28 @@ internal import ClientProtocol
 internal import JSONText
 public import RaftTypes
 
-/// Bytes of a snapshot file, and where they belong.
+/// A chunk of a snapshot file and its offset.
 public struct SnapshotPart: Sendable {
   public let position: LogPosition
   /// Length of the whole file.
   public let size: UInt64
-  /// Where in the file `bytes` stand.
+  /// The offset of `bytes` in the file.
   public let offset: UInt64
   public let bytes: Bytes
 }
 
 extension KeyValueClient {
-  /// Downloads a snapshot file as a node has it on its disk, from `offset` on, in order and no
-  /// faster than `take` returns. Files of one position are the same on every node, so a download
-  /// that broke off can go on at another one. Nothing is tried again here.
+  /// Downloads a node's snapshot file from `offset` on, passing chunks in order to `consume`, which
+  /// applies backpressure. Snapshots at the same position are identical on all nodes, so an
+  /// interrupted download can resume from another node. This method does not retry.
   ///
-  /// Throws `ClientError` (`notFound`: this node does not have it), or what `take` throws.
+  /// Throws `ClientError` (`notFound` if the node lacks the snapshot), or the error from `consume`.
   /// - Parameters:
-  ///   - position: which snapshot; nil: the newest that the node has.
-  ///   - endpoint: the node to ask; its own address, since only some nodes may have it.
+  ///   - position: the snapshot to download, or nil for the node's newest.
+  ///   - endpoint: the node's own address, because not every node may have the snapshot.
   public func downloadSnapshot(
     _ position: LogPosition?, from offset: UInt64 = 0, at endpoint: Endpoint,
-    _ take: (SnapshotPart) async throws -> Void
+    _ consume: (SnapshotPart) async throws -> Void
   ) async throws {
     var target = RequestTarget("/v1/snapshot")
     if let position {
@@ -34,38 +34,39 @@ extension KeyValueClient {
     target.add("offset", offset)
     let stream = SnapshotStream(
       endpoint: endpoint, target: target.text, offset: offset,
-      connectTimeout: configuration.connectTimeout, patience: Limits.downloadSilence,
+      connectTimeout: configuration.connectTimeout, timeout: Limits.downloadIdleTimeout,
       encryption: encryption, authorization: configuration.authorization)
-    try await stream.run(take)
+    try await stream.run(consume)
   }
 }
 
 extension KeyValueClient {
-  /// Downloads a snapshot that the node makes from its memory while it sends it, so that it needs
-  /// no disk space. The bytes are those that `etcdctl snapshot save` gets, and cannot be resumed.
+  /// Downloads a snapshot that the node streams from memory, without using disk space. The bytes
+  /// are the same as for `etcdctl snapshot save`, and the download cannot be resumed.
   ///
-  /// Throws `ClientError`, or what `take` throws.
-  package func streamSnapshot(at endpoint: Endpoint, _ take: (Bytes) throws -> Void) async throws {
+  /// Throws `ClientError`, or the error from `consume`.
+  package func streamSnapshot(at endpoint: Endpoint, _ consume: (Bytes) throws -> Void) async throws
+  {
     let stream: LineStream
     do throws(AttemptFailure) {
       stream = try await LineStream.open(
         "/v3/maintenance/snapshot", body: Array("{}".utf8)[...], at: endpoint, on: group,
-        connectTimeout: configuration.connectTimeout, patience: Limits.downloadSilence,
+        connectTimeout: configuration.connectTimeout, timeout: Limits.downloadIdleTimeout,
         encryption: encryption, authorization: configuration.authorization)
     } catch {
       throw error.error
     }
     defer { stream.close() }
-    while let blob = try await Self.nextBlob(of: stream, from: endpoint) { try take(blob) }
+    while let blob = try await Self.nextBlob(of: stream, from: endpoint) { try consume(blob) }
   }
 
   private static func nextBlob(
     of stream: LineStream, from endpoint: Endpoint
   ) async throws(ClientError) -> Bytes? {
-    do throws(ExchangeFailure) {
+    do throws(ExchangeError) {
       guard let line = try await stream.next() else { return nil }
       let blob: Bytes?
-      do throws(ReplyFault) { blob = try Self.blob(in: line) } catch { throw .lost("\(error)") }
+      do throws(ReplyError) { blob = try Self.blob(in: line) } catch { throw .lost("\(error)") }
       guard let blob else { throw .lost("the node ended the snapshot with an error") }
       return blob
     } catch {
@@ -74,13 +75,13 @@ extension KeyValueClient {
   }
 
   /// Nil if the line is an error.
-  private static func blob(in line: [UInt8]) throws(ReplyFault) -> Bytes? {
-    try ReplyReader.document(line) { scanner throws(JSONFault) -> Bytes? in
+  private static func blob(in line: [UInt8]) throws(ReplyError) -> Bytes? {
+    try ReplyReader.document(line) { scanner throws(JSONError) -> Bytes? in
       var blob: Bytes?
-      try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+      try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
         guard name == "result" else { return false }
         blob = []
-        try ReplyReader.members(&scanner) { name, scanner throws(JSONFault) in
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
           guard name == "blob" else { return false }
           blob = try scanner.readBase64()
           return true

@@ -4,41 +4,43 @@ internal import JSONText
 internal import RaftTypes
 
 extension KeyValueClient {
-  /// Compares, then does one of two lists of steps, all at one revision.
+  /// Evaluates the comparisons, then runs the success or the failure steps, atomically at one
+  /// revision.
   ///
-  /// A range step returns one page, and all of them together at most 4 MiB, so check `more`, even
-  /// for a single key.
+  /// A range step returns one page, and all range steps together at most 4 MiB, so check `more`,
+  /// even for a single key.
   ///
-  /// - Parameter lock: only while this lock is held; else throws `lockLost`.
+  /// - Parameter lock: a lock that must still be held; otherwise `lockLost` is thrown.
   @discardableResult
   public func transact(
     _ transaction: Transaction, holding lock: LockGuard? = nil, ifUnknown: UnknownOutcome = .fail
-  ) async throws(ClientError) -> TransactionAnswer {
+  ) async throws(ClientError) -> TransactionResponse {
     let request = HTTPRequest(
       .post, "/v1/txn", body: TransactionWriter.document(transaction)[...]
     ).holding(lock)
-    return try await perform(request, .named(ifUnknown: ifUnknown)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
+      reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.transaction(&scanner)
       }
     }
   }
 
-  /// The same from a document that somebody else wrote, as `POST /v1/txn` takes it; the answer as
-  /// it came.
+  /// Runs a transaction given as the JSON body of `POST /v1/txn`, and returns the raw response.
   package func transact(
     document: Bytes
   ) async throws(ClientError) -> (succeeded: Bool, document: [UInt8]) {
     let request = HTTPRequest(.post, "/v1/txn", body: document)
-    return try await perform(request, .named(ifUnknown: .fail)) { reply throws(ReplyFault) in
-      let answer = try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    return try await perform(request, .deduplicatedWrite(ifUnknown: .fail)) {
+      reply throws(ReplyError) in
+      let response = try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.transaction(&scanner)
       }
-      return (answer.result.succeeded, reply.body)
+      return (response.result.succeeded, reply.body)
     }
   }
 
-  /// Forgets the history before `revision`.
+  /// Discards the history before `revision`.
   public func compact(before revision: Revision) async throws(ClientError) {
     var writer = JSONWriter()
     writer.beginObject()
@@ -46,13 +48,14 @@ extension KeyValueClient {
     writer.endObject()
     let request = HTTPRequest(.post, "/v1/compact", body: writer.bytes[...])
     // Compacting twice at one revision is the same as once.
-    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyFault) in }
+    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyError) in }
   }
 
-  /// Lets revisions go on behind this one; the history before it is given up.
+  /// Raises the store's revision so that new writes come after `revision`. Earlier history is
+  /// discarded.
   package func raiseRevision(to revision: Revision) async throws(ClientError) {
     let body = Array(#"{"revision":\#(revision.number)}"#.utf8)
     let request = HTTPRequest(.post, "/v1/revision", body: body[...])
-    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyFault) in }
+    try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyError) in }
   }
 }

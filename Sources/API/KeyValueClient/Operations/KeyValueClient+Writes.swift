@@ -6,39 +6,40 @@ internal import RaftTypes
 extension KeyValueClient {
   /// Writes a key.
   ///
-  /// - Parameter condition: only if this holds of the key; else throws `compareFailed`.
-  /// - Parameter lease: the key goes when this lease ends.
-  /// - Parameter timeToLive: the key goes after so long, a second at least, unless it is put again.
-  ///   Not together with `lease` or a condition.
-  /// - Parameter lock: only while this lock is held (`HeldLock.proof`); else throws `lockLost`.
-  /// - Parameter ifUnknown: `.sendAgain` is safe for an unconditional put unless the same key may
-  ///   be written in between: then that write may be overwritten by the repetition. Also a later
-  ///   one of this client, should a node that was frozen with an earlier attempt go on after all.
+  /// - Parameter condition: a precondition on the key; `compareFailed` is thrown if it is false.
+  /// - Parameter lease: the key is deleted when this lease ends.
+  /// - Parameter timeToLive: the key is deleted after this time (at least one second) unless it is
+  ///   written again. Cannot be combined with `lease` or a condition.
+  /// - Parameter lock: a lock (`HeldLock.proof`) that must still be held; otherwise `lockLost` is
+  ///   thrown.
+  /// - Parameter ifUnknown: `.sendAgain` is safe for an unconditional put unless the key may be
+  ///   written in between, because the retry could overwrite that write. Even a later write by this
+  ///   client can be overwritten, if a stalled node resumes and forwards an earlier attempt.
   @discardableResult
   public func put(
     _ key: Bytes, _ value: Bytes, if condition: PutCondition? = nil, lease: LeaseID? = nil,
     timeToLive: Duration? = nil, holding lock: LockGuard? = nil, wantsPrevious: Bool = false,
     ifUnknown: UnknownOutcome = .fail
-  ) async throws(ClientError) -> PutAnswer {
+  ) async throws(ClientError) -> PutResponse {
     let request = HTTPRequest.put(
       key, value, if: condition, lease: lease, timeToLive: timeToLive,
       wantsPrevious: wantsPrevious
     ).holding(lock)
-    let effect = Effect.named(ifUnknown: ifUnknown)
-    return try await perform(request, effect) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    let effect = RequestEffect.deduplicatedWrite(ifUnknown: ifUnknown)
+    return try await perform(request, effect) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.put(&scanner)
       }
     }
   }
 
-  /// The same for text, or for bytes in another shape.
+  /// Writes a key and value given as text or any other `Storable` values.
   @_disfavoredOverload @discardableResult
   public func put(
     _ key: some Storable, _ value: some Storable, if condition: PutCondition? = nil,
     lease: LeaseID? = nil, timeToLive: Duration? = nil, holding lock: LockGuard? = nil,
     wantsPrevious: Bool = false, ifUnknown: UnknownOutcome = .fail
-  ) async throws(ClientError) -> PutAnswer {
+  ) async throws(ClientError) -> PutResponse {
     try await put(
       key.storedBytes, value.storedBytes, if: condition, lease: lease, timeToLive: timeToLive,
       holding: lock, wantsPrevious: wantsPrevious, ifUnknown: ifUnknown)
@@ -48,56 +49,57 @@ extension KeyValueClient {
   @_disfavoredOverload @discardableResult
   public func delete(
     _ key: some Storable, holding lock: LockGuard? = nil, ifUnknown: UnknownOutcome = .fail
-  ) async throws(ClientError) -> DeleteAnswer {
+  ) async throws(ClientError) -> DeleteResponse {
     try await delete(.key(key.storedBytes), holding: lock, ifUnknown: ifUnknown)
   }
 
-  /// Deletes every key of a range.
+  /// Deletes every key in a range.
   ///
-  /// - Parameter all: the range may be all keys there are; a server refuses that otherwise, since a
-  ///   prefix that was left empty means the same.
-  /// - Parameter lock: only while this lock is held; else throws `lockLost`.
+  /// - Parameter all: allows the range to cover the whole key space. The server otherwise rejects
+  ///   that, to protect against an accidentally empty prefix.
+  /// - Parameter lock: a lock that must still be held; otherwise `lockLost` is thrown.
   @discardableResult
   public func delete(
     _ range: KeyRange, all: Bool = false, holding lock: LockGuard? = nil,
     ifUnknown: UnknownOutcome = .fail
-  ) async throws(ClientError) -> DeleteAnswer {
-    guard all else { return try await delete(range, saying: nil, lock, ifUnknown) }
+  ) async throws(ClientError) -> DeleteResponse {
+    guard all else { return try await delete(range, withFlag: nil, lock, ifUnknown) }
     do throws(ClientError) {
-      return try await delete(range, saying: "all", lock, ifUnknown)
+      return try await delete(range, withFlag: "all", lock, ifUnknown)
     } catch {
-      // A server before this parameter refuses it, and needs none.
+      // Older servers reject the `all` parameter and do not need it.
       guard error.code == .badRequest else { throw error }
-      return try await delete(range, saying: nil, lock, ifUnknown)
+      return try await delete(range, withFlag: nil, lock, ifUnknown)
     }
   }
 
   private func delete(
-    _ range: KeyRange, saying word: String?, _ lock: LockGuard?, _ ifUnknown: UnknownOutcome
-  ) async throws(ClientError) -> DeleteAnswer {
+    _ range: KeyRange, withFlag flag: String?, _ lock: LockGuard?, _ ifUnknown: UnknownOutcome
+  ) async throws(ClientError) -> DeleteResponse {
     var target: RequestTarget
     if range.end == .single {
       target = RequestTarget("/v1/kv", key: range.start)
     } else {
       target = RequestTarget("/v1/kv")
-      target.add(range.deleted)
+      target.add(range.forDeletion)
     }
-    if let word { target.add(word, "true") }
+    if let flag { target.add(flag, "true") }
     let request = HTTPRequest(.delete, target.text).holding(lock)
-    return try await perform(request, .named(ifUnknown: ifUnknown)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
+    return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
+      reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
         try ReplyReader.delete(&scanner)
       }
     }
   }
 
-  /// Adds to the whole number that a key holds as text, 0 if the key does not exist: no write of
-  /// another client is lost in between. Throws `notANumber` when it holds anything else.
+  /// Atomically adds to the integer stored as text in a key. A missing key counts as 0. Throws
+  /// `notANumber` if the value is not an integer.
   @discardableResult
   public func add(
     _ amount: Int64 = 1, to key: some Storable, holding lock: LockGuard? = nil,
     ifUnknown: UnknownOutcome = .fail
-  ) async throws(ClientError) -> SumAnswer {
+  ) async throws(ClientError) -> IncrementResponse {
     var writer = JSONWriter()
     writer.beginObject()
     writer.name("by")
@@ -105,16 +107,17 @@ extension KeyValueClient {
     writer.endObject()
     let target = RequestTarget("/v1/kv", key: key.storedBytes).text + "/add"
     let request = HTTPRequest(.post, target, body: writer.bytes[...]).holding(lock)
-    return try await perform(request, .named(ifUnknown: ifUnknown)) { reply throws(ReplyFault) in
-      try ReplyReader.document(reply.body) { scanner throws(JSONFault) in
-        try ReplyReader.sum(&scanner)
+    return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
+      reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+        try ReplyReader.increment(&scanner)
       }
     }
   }
 }
 
 extension HTTPRequest {
-  /// Done only while this lock is held.
+  /// Makes the request conditional on `lock` still being held.
   func holding(_ lock: LockGuard?) -> HTTPRequest {
     guard let lock else { return self }
     var guarded = self

@@ -1,13 +1,13 @@
 internal import Determinism
 
-/// How long to wait before the next attempt: doubling, capped, jittered over its upper half so that
-/// clients who failed together do not come back together.
+/// Exponential backoff between retries, from `first` up to the cap `most`. Each delay is jittered
+/// between 50 and 100 percent so that clients that failed together do not retry together.
 public struct Backoff: Hashable, Sendable {
   public var first: Duration
   public var most: Duration
 
-  /// The defaults reach the cap in five attempts, so that an election of half a second is met by a
-  /// handful of attempts and noticed within a quarter of a second of its end.
+  /// The defaults reach the cap in five attempts. A half-second election therefore costs only a few
+  /// attempts, and its end is noticed within a quarter of a second.
   public init(first: Duration = .milliseconds(10), most: Duration = .milliseconds(250)) {
     self.first = first
     self.most = most
@@ -15,12 +15,12 @@ public struct Backoff: Hashable, Sendable {
 
   /// The wait before attempt `attempt` (the first retry is 1), at least `floor` (a server's
   /// `Retry-After`).
-  func wait(before attempt: Int, floor: Duration?, _ dice: inout Dice) -> Duration {
+  func wait(before attempt: Int, floor: Duration?, _ random: inout SeededRandom) -> Duration {
     let doublings = min(max(attempt - 1, 0), 20)
     let full = min(first * (1 << doublings), most)
     let nanoseconds = UInt64(clamping: full.nanoseconds)
     let half = nanoseconds / 2
-    let jittered = half + dice.below(nanoseconds - half + 1)
+    let jittered = half + random.below(nanoseconds - half + 1)
     return max(.nanoseconds(Int64(clamping: jittered)), floor ?? .zero)
   }
 }
@@ -29,7 +29,7 @@ extension Duration {
   /// Whole nanoseconds.
   var nanoseconds: Int64 {
     let (seconds, attoseconds) = components
-    let (scaled, over) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
-    return over ? .max : scaled &+ attoseconds / 1_000_000_000
+    let (scaled, overflowed) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
+    return overflowed ? .max : scaled &+ attoseconds / 1_000_000_000
   }
 }

@@ -12,17 +12,17 @@ package final class Connection: Sendable {
     self.endpoint = endpoint
   }
 
-  /// Connects within `timeout`; fails with `ExchangeFailure.notSent`.
+  /// Connects within `timeout`. Fails with `ExchangeError.notSent` or `.tlsRejected`.
   package static func open(
     _ endpoint: Endpoint, on group: any EventLoopGroup, timeout: TimeAmount,
-    encryption: Encryption = Encryption(ClientEncryption())
+    encryption: TLSConnector = TLSConnector(ClientEncryption())
   ) -> EventLoopFuture<Connection> {
     connect(endpoint, on: group, timeout: timeout, encryption: encryption)
       .flatMapErrorThrowing { error in
         let cause = (error as? DialError)?.cause ?? error
         if let rejection = cause.tlsRejection { throw rejection }
-        throw ExchangeFailure.notSent(
-          "cannot connect to \(endpoint): \(cause.inFewWords)", cause: cause.tlsCause)
+        throw ExchangeError.notSent(
+          "cannot connect to \(endpoint): \(cause.shortDescription)", cause: cause.tlsCause)
       }
   }
 
@@ -33,7 +33,8 @@ package final class Connection: Sendable {
 
   /// Fails with a `DialError`, or with the error of the TLS handshake.
   static func connect(
-    _ endpoint: Endpoint, on group: any EventLoopGroup, timeout: TimeAmount, encryption: Encryption
+    _ endpoint: Endpoint, on group: any EventLoopGroup, timeout: TimeAmount,
+    encryption: TLSConnector
   ) -> EventLoopFuture<Connection> {
     let loop = group.next()
     return ClientBootstrap(group: loop)
@@ -44,26 +45,26 @@ package final class Connection: Sendable {
           try encryption.add(to: channel, toward: endpoint)
           try channel.pipeline.syncOperations.addHTTPClientHandlers()
           try channel.pipeline.syncOperations.addHandler(
-            ExchangeHandler(host: endpoint.description))
+            HTTPExchangeHandler(host: endpoint.description))
         }
       }
       .connect(host: endpoint.host, port: Int(endpoint.port))
       .flatMapErrorThrowing { throw DialError(cause: $0) }
-      .flatMap { Encryption.agreement(on: $0, within: timeout) }
+      .flatMap { TLSConnector.awaitHandshake(on: $0, within: timeout) }
       .map { Connection($0, endpoint: endpoint) }
   }
 
   package var isOpen: Bool { channel.isActive }
   package var eventLoop: any EventLoop { channel.eventLoop }
 
-  /// Writes a request; the reply, or an `ExchangeFailure`, arrives on the connection's loop.
-  /// Requests may be sent before earlier replies have come; replies come in order.
+  /// Writes a request. The future completes on the connection's event loop with the reply or an
+  /// `ExchangeError`. Requests may be pipelined; replies arrive in order.
   ///
-  /// - Parameter timeout: how long to wait for the whole reply; then the connection is closed, and
-  ///   with it every request that waits behind.
+  /// - Parameter timeout: how long to wait for the whole reply. On expiry the connection is closed,
+  ///   which also fails all later requests.
   package func send(_ request: HTTPRequest, timeout: TimeAmount?) -> EventLoopFuture<HTTPReply> {
     let promise = channel.eventLoop.makePromise(of: HTTPReply.self)
-    let exchange = Exchange(request: request, reply: promise)
+    let exchange = HTTPExchange(request: request, reply: promise)
     if channel.eventLoop.inEventLoop {
       begin(exchange, timeout: timeout)
     } else {
@@ -72,19 +73,19 @@ package final class Connection: Sendable {
     return promise.futureResult
   }
 
-  /// On the loop: a channel that is active there still has its handlers. A closed one has none soon
-  /// after, and what is written to it then goes nowhere, with nobody told and no deadline.
-  private func begin(_ exchange: Exchange, timeout: TimeAmount?) {
+  /// Must run on the event loop, where an active channel is guaranteed to have its handlers. A
+  /// write to a closed channel without handlers would never complete or time out.
+  private func begin(_ exchange: HTTPExchange, timeout: TimeAmount?) {
     guard channel.isActive else {
-      return exchange.reply.fail(ExchangeFailure.notSent("the connection is closed"))
+      return exchange.reply.fail(ExchangeError.notSent("the connection is closed"))
     }
     channel.writeAndFlush(exchange, promise: nil)
     guard let timeout else { return }
     let channel = channel
-    let alarm = channel.eventLoop.scheduleTask(in: timeout) {
-      channel.pipeline.fireUserInboundEventTriggered(ReplyDeadline())
+    let timer = channel.eventLoop.scheduleTask(in: timeout) {
+      channel.pipeline.fireUserInboundEventTriggered(ReplyTimeoutEvent())
     }
-    exchange.reply.futureResult.whenComplete { _ in alarm.cancel() }
+    exchange.reply.futureResult.whenComplete { _ in timer.cancel() }
   }
 
   package func close() { channel.close(promise: nil) }

@@ -11,16 +11,16 @@ final class ConnectionPool: Sendable {
   }
   private let state = Mutex(State())
   private let group: any EventLoopGroup
-  private let encryption: Encryption
+  private let encryption: TLSConnector
 
-  init(group: any EventLoopGroup, encryption: Encryption) {
+  init(group: any EventLoopGroup, encryption: TLSConnector) {
     self.group = group
     self.encryption = encryption
   }
 
   /// An idle connection, the most recently used first (the oldest go stale and are dropped), or a
   /// new one.
-  func lease(_ endpoint: Endpoint, connectTimeout: Duration) async throws(ExchangeFailure)
+  func lease(_ endpoint: Endpoint, connectTimeout: Duration) async throws(ExchangeError)
     -> Connection
   {
     if let idle = takeIdle(endpoint) { return idle }
@@ -28,10 +28,10 @@ final class ConnectionPool: Sendable {
       return try await Connection.open(
         endpoint, on: group, timeout: TimeAmount(connectTimeout), encryption: encryption
       ).get()
-    } catch let failure as ExchangeFailure {
+    } catch let failure as ExchangeError {
       throw failure
     } catch {
-      throw .notSent(error.inFewWords, cause: error.tlsCause)
+      throw .notSent(error.shortDescription, cause: error.tlsCause)
     }
   }
 
@@ -44,8 +44,8 @@ final class ConnectionPool: Sendable {
     }
   }
 
-  /// Takes a connection back after a whole reply.
-  func giveBack(_ connection: Connection) {
+  /// Returns a connection to the pool after a complete reply.
+  func release(_ connection: Connection) {
     let surplus: Connection? = state.withLock { state in
       let idle = state.idle[connection.endpoint, default: []]
       guard !state.isClosed, connection.isOpen, idle.count < Limits.idlePerEndpoint else {

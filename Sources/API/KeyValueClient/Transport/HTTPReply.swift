@@ -1,9 +1,9 @@
 /// One whole reply; its body is bounded by `Limits.replyBytes`.
 package struct HTTPReply: Sendable {
   package var status: Int
-  /// Seconds of `Retry-After`, when it was a number.
+  /// The `Retry-After` header in seconds, if it is numeric.
   package var retryAfter: Int?
-  /// The node that answered: `X-Node`.
+  /// The ID of the responding node, from the `X-Node` header.
   var node: UInt64?
   package var body: [UInt8]
 

@@ -3,7 +3,7 @@ internal import JSONText
 
 /// One request, ready to be written.
 package struct HTTPRequest: Sendable {
-  /// The methods that the API knows.
+  /// The HTTP methods that the API uses.
   package enum Method: String, Sendable {
     case get = "GET", put = "PUT", delete = "DELETE", post = "POST"
   }
@@ -13,10 +13,10 @@ package struct HTTPRequest: Sendable {
   package var target: String
   package var headers: [(name: String, value: String)]
   package var body: Bytes
-  /// Whether the route may be told how long to work on it: those that only read what is at hand
-  /// refuse that.
+  /// Whether the route accepts the `timeout_ms` parameter. Routes that only read local state reject
+  /// it.
   package var takesTimeout = true
-  /// How much longer than usual the answer may take, because something is waited for.
+  /// Extra time allowed for the reply to a blocking request, such as a wait for a lock.
   package var wait: Duration = .zero
 
   package init(

@@ -3,34 +3,34 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 
-/// A reply that goes on for as long as the server has something to say, over a connection of its
-/// own: line by line, read no faster than its lines are taken.
+/// A streaming HTTP response on a dedicated connection, read line by line with backpressure.
 final class LineStream: Sendable {
   private let channel: any Channel
-  private let lines: NIOLoopBound<LineHandler>
+  private let lines: NIOLoopBound<LineStreamHandler>
 
-  private init(_ channel: any Channel, _ lines: NIOLoopBound<LineHandler>) {
+  private init(_ channel: any Channel, _ lines: NIOLoopBound<LineStreamHandler>) {
     self.channel = channel
     self.lines = lines
   }
 
   deinit { close() }
 
-  /// Connects, asks, and returns when the server has begun to answer.
+  /// Connects, sends the request, and returns once the response head has arrived.
   ///
   /// - Parameters:
   ///   - target: path and query.
-  ///   - body: if there is one, it is posted.
-  ///   - patience: how long the server may say nothing before the connection counts as lost.
+  ///   - body: if not empty, the request is a POST.
+  ///   - timeout: how long the server may send nothing before the connection counts as lost.
   static func open(
     _ target: String, body: Bytes = [], at endpoint: Endpoint, on group: any EventLoopGroup,
-    connectTimeout: Duration, patience: Duration, encryption: Encryption,
+    connectTimeout: Duration, timeout: Duration, encryption: TLSConnector,
     authorization: String? = nil
   ) async throws(AttemptFailure) -> LineStream {
     let loop = group.next()
-    let begun = loop.makePromise(of: HTTPReply.self)
+    let headPromise = loop.makePromise(of: HTTPReply.self)
     do {
-      // On the loop: a short reply could be over, and its handler gone, before this task looks.
+      // Look up the handler on the event loop: a short reply could finish and remove it before this
+      // task resumes.
       let stream = try await loop.flatSubmit {
         ClientBootstrap(group: loop)
           .connectTimeout(TimeAmount(connectTimeout))
@@ -40,50 +40,52 @@ final class LineStream: Sendable {
               try encryption.add(to: channel, toward: endpoint)
               let pipeline = channel.pipeline.syncOperations
               try pipeline.addHTTPClientHandlers()
-              try pipeline.addHandler(IdleStateHandler(readTimeout: TimeAmount(patience)))
+              try pipeline.addHandler(IdleStateHandler(readTimeout: TimeAmount(timeout)))
               try pipeline.addHandler(
-                LineHandler(target, body, host: endpoint.description, authorization, begun))
+                LineStreamHandler(
+                  target, body, host: endpoint.description, authorization, headPromise))
             }
           }
           .connect(host: endpoint.host, port: Int(endpoint.port))
           .flatMapThrowing { channel in
-            let handler = try channel.pipeline.syncOperations.handler(type: LineHandler.self)
+            let handler = try channel.pipeline.syncOperations.handler(type: LineStreamHandler.self)
             return LineStream(channel, NIOLoopBound(handler, eventLoop: channel.eventLoop))
           }
       }.get()
-      let head = try await stream.uncancelled { try await begun.futureResult.get() }
+      let head = try await stream.closingOnCancellation { try await headPromise.futureResult.get() }
       guard head.status == 200 else { throw AttemptFailure(refused: head, at: endpoint) }
       return stream
     } catch let failure as AttemptFailure {
       throw failure
-    } catch let failure as ExchangeFailure {
+    } catch let failure as ExchangeError {
       throw AttemptFailure(failure, at: endpoint)
     } catch {
-      begun.fail(error)
+      headPromise.fail(error)
       throw AttemptFailure(
-        .notSent("cannot connect to \(endpoint): \(error.inFewWords)", cause: error.tlsCause),
+        .notSent("cannot connect to \(endpoint): \(error.shortDescription)", cause: error.tlsCause),
         at: endpoint)
     }
   }
 
-  /// The next line, without its end; nil when the server has said everything.
-  func next() async throws(ExchangeFailure) -> [UInt8]? {
+  /// Returns the next line without its newline, or nil at the end of the response.
+  func next() async throws(ExchangeError) -> [UInt8]? {
     let lines = lines
     do {
-      return try await uncancelled {
+      return try await closingOnCancellation {
         try await lines.eventLoop.flatSubmit { lines.value.next() }.get()
       }
-    } catch let failure as ExchangeFailure {
+    } catch let failure as ExchangeError {
       throw failure
     } catch {
-      throw .lost(error.inFewWords, cause: error.tlsCause)
+      throw .lost(error.shortDescription, cause: error.tlsCause)
     }
   }
 
   func close() { channel.close(promise: nil) }
 
-  /// A task that is cancelled hears at once that nothing more comes.
-  private func uncancelled<Value: Sendable>(
+  /// Runs `body`, closing the stream if the task is canceled so that a pending read ends
+  /// immediately.
+  private func closingOnCancellation<Value: Sendable>(
     _ body: () async throws -> Value
   ) async throws -> Value {
     try await withTaskCancellationHandler(operation: body) { close() }

@@ -5,10 +5,10 @@ internal import NIOHTTP1
 internal import NIOPosix
 internal import RaftTypes
 
-/// One download over a connection of its own: a reply that may be far larger than memory, read no
-/// faster than its bytes are taken.
+/// A snapshot download on a dedicated connection. It is streamed with backpressure because it may
+/// be far larger than memory.
 struct SnapshotStream {
-  private typealias Exchange = NIOAsyncChannel<HTTPClientResponsePart, HTTPClientRequestPart>
+  private typealias HTTPChannel = NIOAsyncChannel<HTTPClientResponsePart, HTTPClientRequestPart>
   private typealias Inbound = NIOAsyncChannelInboundStream<HTTPClientResponsePart>
 
   let endpoint: Endpoint
@@ -17,12 +17,12 @@ struct SnapshotStream {
   let offset: UInt64
   let connectTimeout: Duration
   /// How long the server may send nothing.
-  let patience: Duration
-  let encryption: Encryption
+  let timeout: Duration
+  let encryption: TLSConnector
   let authorization: String?
 
-  /// Hands over what comes, in order, as it comes. Throws `ClientError`, or what `take` throws.
-  func run(_ take: (SnapshotPart) async throws -> Void) async throws {
+  /// Passes each chunk to `consume`, in order. Throws `ClientError`, or the error from `consume`.
+  func run(_ consume: (SnapshotPart) async throws -> Void) async throws {
     let exchange = try await connect()
     var head = HTTPRequestHead(
       version: .http1_1, method: .GET, uri: target,
@@ -35,13 +35,13 @@ struct SnapshotStream {
         try await outbound.write(.head(request))
         try await outbound.write(.end(nil))
       } catch {
-        throw lost(error.inFewWords)
+        throw lost(error.shortDescription)
       }
-      try await receive(&parts, take)
+      try await receive(&parts, consume)
     }
   }
 
-  private func connect() async throws(ClientError) -> Exchange {
+  private func connect() async throws(ClientError) -> HTTPChannel {
     do {
       return try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
         .connectTimeout(TimeAmount(connectTimeout))
@@ -50,25 +50,25 @@ struct SnapshotStream {
             try encryption.add(to: channel, toward: endpoint)
             let pipeline = channel.pipeline.syncOperations
             try pipeline.addHTTPClientHandlers()
-            try pipeline.addHandler(IdleStateHandler(readTimeout: TimeAmount(patience)))
-            try pipeline.addHandler(SilenceGuard())
-            return try Exchange(wrappingChannelSynchronously: channel)
+            try pipeline.addHandler(IdleStateHandler(readTimeout: TimeAmount(timeout)))
+            try pipeline.addHandler(CloseOnIdleHandler())
+            return try HTTPChannel(wrappingChannelSynchronously: channel)
           }
         }
     } catch {
       throw ClientError(
-        .connectionLost, "cannot connect to \(endpoint): \(error.inFewWords)",
+        .connectionLost, "cannot connect to \(endpoint): \(error.shortDescription)",
         outcome: .notApplied, retryable: true)
     }
   }
 
   private func receive(
-    _ parts: inout Inbound.AsyncIterator, _ take: (SnapshotPart) async throws -> Void
+    _ parts: inout Inbound.AsyncIterator, _ consume: (SnapshotPart) async throws -> Void
   ) async throws {
     guard case .head(let head)? = try await next(&parts) else {
       throw lost("the server sent no response")
     }
-    guard head.status == .ok else { throw try await refusal(head, &parts) }
+    guard head.status == .ok else { throw try await rejection(head, &parts) }
     let number = { (name: String) in head.headers.first(name: name).flatMap { UInt64($0) } }
     guard let term = number("x-snapshot-term"), let index = number("x-snapshot-index"),
       let size = number("x-snapshot-size")
@@ -85,7 +85,7 @@ struct SnapshotStream {
       guard reached <= size else {
         throw lost("the server sent more than the announced \(size) bytes")
       }
-      try await take(part)
+      try await consume(part)
     }
     guard reached == size else {
       throw lost("the download stopped after \(reached) of \(size) bytes")
@@ -95,10 +95,10 @@ struct SnapshotStream {
   private func next(
     _ parts: inout Inbound.AsyncIterator
   ) async throws(ClientError) -> HTTPClientResponsePart? {
-    do { return try await parts.next() } catch { throw lost(error.inFewWords) }
+    do { return try await parts.next() } catch { throw lost(error.shortDescription) }
   }
 
-  private func refusal(
+  private func rejection(
     _ head: HTTPResponseHead, _ parts: inout Inbound.AsyncIterator
   ) async throws(ClientError) -> ClientError {
     var body: [UInt8] = []
@@ -109,14 +109,14 @@ struct SnapshotStream {
     return AttemptFailure(refused: reply, at: endpoint).error
   }
 
-  private func lost(_ why: String) -> ClientError {
+  private func lost(_ reason: String) -> ClientError {
     ClientError(
-      .connectionLost, "\(endpoint): \(why)", outcome: .notApplied, retryable: true)
+      .connectionLost, "\(endpoint): \(reason)", outcome: .notApplied, retryable: true)
   }
 }
 
-/// Closes a connection on which nothing has come for too long; whoever reads then sees its end.
-private final class SilenceGuard: ChannelInboundHandler {
+/// Closes the connection on an idle timeout, which ends the reader's stream.
+private final class CloseOnIdleHandler: ChannelInboundHandler {
   typealias InboundIn = HTTPClientResponsePart
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {

@@ -1,7 +1,7 @@
 public import ClientProtocol
 
-// Each of these stands beside one for bytes that is preferred where both fit: without that, longer
-// expressions written for bytes no longer compile.
+// These overloads are disfavored relative to the `Bytes` ones. Otherwise longer expressions that
+// use `Bytes` fail to type-check.
 extension KeyRange {
   /// The range of one key, whether it exists or not.
   @_disfavoredOverload

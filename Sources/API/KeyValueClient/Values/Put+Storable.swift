@@ -1,6 +1,7 @@
 public import ClientProtocol
 
-// Where both fit, those for bytes are preferred: KeyRange+Storable.swift says why.
+// These overloads are disfavored relative to the `Bytes` ones. Otherwise longer expressions that
+// use `Bytes` fail to type-check.
 extension Put {
   @_disfavoredOverload
   public init(
@@ -12,7 +13,7 @@ extension Put {
 }
 
 extension Comparison.Target {
-  /// The value itself.
+  /// Compares the key's value.
   @_disfavoredOverload
   public static func value(_ value: some Storable) -> Self { .value(value.storedBytes) }
 }

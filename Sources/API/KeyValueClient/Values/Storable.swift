@@ -1,9 +1,9 @@
 public import BinaryCodec
 
-/// What a key or a value may be given as: text, which is stored as its UTF-8, or bytes. Make a type
-/// of your own storable by saying which bytes it stands for.
+/// A type that can be used as a key or value. Strings are stored as UTF-8 and byte collections
+/// unchanged. Conform your own types by providing `storedBytes`.
 public protocol Storable {
-  /// What stands in the store.
+  /// The bytes that represent this value in the store.
   var storedBytes: Bytes { get }
 }
 

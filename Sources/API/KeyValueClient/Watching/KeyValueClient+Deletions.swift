@@ -1,25 +1,25 @@
 public import ClientProtocol
 internal import RaftTypes
 
-/// The end of a key.
+/// The revision at which a key was deleted, and its last value.
 public struct KeyDeletion: Hashable, Sendable {
   public let revision: Revision
-  /// What was deleted; nil when that is not kept any more.
+  /// The deleted key-value pair, or nil if it has been compacted.
   public let item: KeyValue?
 }
 
 extension KeyValueClient {
-  /// When a key that does not exist was deleted, and what it was. Nil: it did not exist as far as
-  /// history is kept, or it does exist.
+  /// Returns the most recent deletion of a key. Nil if the key exists, or if the retained history
+  /// has no deletion of it.
   public func lastDeletion(of key: Bytes) async throws(ClientError) -> KeyDeletion? {
     let oldest = try await node().oldestRevision
     let query = WatchQuery(range: .key(key), from: oldest ?? Revision(1), wantsPrevious: true)
-    var feed = WatchFeed(client: self, query: query, progress: 100)
+    var feed = ResumableWatch(client: self, query: query, progress: 100)
     var last: KeyDeletion?
-    // The first word of progress comes once everything was told.
-    while let news = try await feed.next() {
-      switch news {
-      case .begun: continue
+    // The first progress notification means that all historical events have been delivered.
+    while let update = try await feed.next() {
+      switch update {
+      case .started: continue
       case .progress: return last
       case .changes(let change):
         guard let event = change.events.last else { continue }

@@ -1,20 +1,20 @@
 public import ClientProtocol
 internal import RaftTypes
 
-/// The keys of a range, again after each change; see `KeyValueClient.mirror`.
+/// Snapshots of a key range, one after each change, as returned by `KeyValueClient.mirror`.
 public struct MirrorSequence: AsyncSequence, Sendable {
-  /// All keys as they stood at one revision.
+  /// All keys of the range at one revision.
   public typealias Element = MirroredKeys
-  /// What ends the mirror.
+  /// The error that iteration can throw.
   public typealias Failure = ClientError
 
   let client: KeyValueClient
   let range: KeyRange
 
-  /// Asks for nothing before the first `next`.
+  /// No request is sent until the first call to `next`.
   public func makeAsyncIterator() -> Iterator { Iterator(client: client, range: range) }
 
-  /// Holds the keys and one connection. No lock: one task iterates.
+  /// Holds the keys and one connection. Not thread-safe: iterate from a single task.
   public struct Iterator: AsyncIteratorProtocol {
     private let client: KeyValueClient
     private let range: KeyRange
@@ -26,7 +26,7 @@ public struct MirrorSequence: AsyncSequence, Sendable {
       self.range = range
     }
 
-    /// The keys as they are at first, then after each change; nil once the task was cancelled.
+    /// Returns the initial keys, then the keys after each change. Nil once the task is canceled.
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async throws(ClientError) -> MirroredKeys? {
@@ -41,10 +41,11 @@ public struct MirrorSequence: AsyncSequence, Sendable {
           let change = try await iterator.next()
           changes = iterator
           guard let change else { return nil }
-          keys?.follow(change)
+          keys?.apply(change)
           return keys
         } catch {
-          // Cut off for so long that what happened meanwhile is forgotten: everything is read anew.
+          // The missed revisions were compacted during a disconnection, so read the whole range
+          // again.
           guard error.code == .compacted else { throw error }
           changes = nil
         }
@@ -65,13 +66,14 @@ public struct MirrorSequence: AsyncSequence, Sendable {
 }
 
 extension KeyValueClient {
-  /// Keeps a copy of a range: all its keys as they are, then all of them again after each change.
-  /// Each copy is whole, the state of one revision, and none is older than the one before.
+  /// Mirrors a range: yields all its current keys, then all of them again after each change. Each
+  /// copy is a consistent view of one revision, and revisions never decrease.
   ///
   ///     for try await workers in client.mirror(.prefix("workers/")) {
   ///       print(workers.count, "work;", workers["workers/7"]?.valueText ?? "7 does not")
+  ///     }
   ///
-  /// Goes on across failovers, as `watch` does.
+  /// Like `watch`, it continues across failovers.
   public func mirror(_ range: KeyRange) -> MirrorSequence {
     MirrorSequence(client: self, range: range)
   }

@@ -3,19 +3,19 @@ public import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// The keys of a range as they stood at one revision, all of them; see `KeyValueClient.mirror`.
+/// All keys of a range at one revision, as yielded by `KeyValueClient.mirror`.
 ///
-/// A value: it never changes, and a copy costs nothing.
+/// An immutable value that is cheap to copy.
 public struct MirroredKeys: Sendable {
-  private struct Name: Comparable, Sendable {
+  private struct SortKey: Comparable, Sendable {
     let bytes: Bytes
 
-    static func < (a: Name, b: Name) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
+    static func < (a: SortKey, b: SortKey) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
   }
 
-  /// What they are the state of.
+  /// The revision that these keys reflect.
   public private(set) var revision: Revision
-  private var items = ChunkedMap<Name, KeyValue>()
+  private var items = ChunkedMap<SortKey, KeyValue>()
 
   init(revision: Revision) { self.revision = revision }
 
@@ -23,9 +23,9 @@ public struct MirroredKeys: Sendable {
   public var isEmpty: Bool { items.isEmpty }
 
   /// The key, if it exists.
-  public subscript(key: some Storable) -> KeyValue? { items[Name(bytes: key.storedBytes)] }
+  public subscript(key: some Storable) -> KeyValue? { items[SortKey(bytes: key.storedBytes)] }
 
-  /// Every key in order, until `body` says false.
+  /// Visits the keys in order until `body` returns false.
   public func forEach(_ body: (KeyValue) -> Bool) { items.visit { body($1) } }
 
   /// Every key, in order.
@@ -39,11 +39,11 @@ public struct MirroredKeys: Sendable {
     return all
   }
 
-  mutating func add(_ item: KeyValue) { items[Name(bytes: item.key)] = item }
+  mutating func add(_ item: KeyValue) { items[SortKey(bytes: item.key)] = item }
 
-  mutating func follow(_ change: RevisionEvents) {
+  mutating func apply(_ change: RevisionEvents) {
     for event in change.events {
-      items[Name(bytes: event.key)] = event.item
+      items[SortKey(bytes: event.key)] = event.item
     }
     revision = change.revision
   }

@@ -1,33 +1,35 @@
 public import ClientProtocol
 internal import RaftTypes
 
-/// Changes as they happen; see `KeyValueClient.watch`. Each iteration is a watch of its own.
+/// A stream of key changes, as returned by `KeyValueClient.watch`. Each iteration opens its own
+/// watch.
 public struct WatchSequence: AsyncSequence, Sendable {
-  /// All that one revision did to the watched keys.
+  /// All events of one revision on the watched keys.
   public typealias Element = RevisionEvents
-  /// What ends the watch; what was heard before stays valid.
+  /// The error that iteration can throw. Events delivered before it remain valid.
   public typealias Failure = ClientError
 
   let client: KeyValueClient
   let query: WatchQuery
 
-  /// Asks for nothing before the first `next`.
+  /// No request is sent until the first call to `next`.
   public func makeAsyncIterator() -> Iterator { Iterator(client: client, query: query) }
 
-  /// Holds one connection, and replaces it when it is lost. No lock: one task iterates.
+  /// Holds one connection, and reconnects when it is lost. Not thread-safe: iterate from a single
+  /// task.
   public struct Iterator: AsyncIteratorProtocol {
-    private var feed: WatchFeed
+    private var feed: ResumableWatch
 
     init(client: KeyValueClient, query: WatchQuery) {
-      feed = WatchFeed(client: client, query: query)
+      feed = ResumableWatch(client: client, query: query)
     }
 
     /// The next revision that changed something; nil once the task was cancelled.
     public mutating func next(
       isolation actor: isolated (any Actor)? = #isolation
     ) async throws(ClientError) -> RevisionEvents? {
-      while let news = try await feed.next() {
-        if case .changes(let events) = news { return events }
+      while let event = try await feed.next() {
+        if case .changes(let events) = event { return events }
       }
       return nil
     }
@@ -35,21 +37,21 @@ public struct WatchSequence: AsyncSequence, Sendable {
 }
 
 extension KeyValueClient {
-  /// Follows the changes of keys: every revision that touches them, in order, whole, and once. A
-  /// lost connection is replaced and nothing is missed meanwhile, also across failovers.
+  /// Watches a key range. Every revision that changes it is delivered in order, in full and exactly
+  /// once, including across reconnects and failovers.
   ///
   ///     for try await change in client.watch(.prefix("workers/")) {
   ///       for event in change.events { print(change.revision.number, event.keyText) }
   ///     }
   ///
-  /// Ends when its task is cancelled. Throws when the cluster cannot be reached at first, within
-  /// the client's deadline; later it keeps trying, unless its credentials are rejected, or its TLS
-  /// handshakes for three deadlines. Throws `compacted` when the revisions to go on with were
-  /// compacted: read the keys anew then, as `mirror` does by itself.
+  /// Ends when its task is canceled. Throws if the watch cannot be established within the client's
+  /// deadline. After that it keeps retrying, unless its credentials are rejected, or its TLS
+  /// handshakes are rejected for three deadlines. Throws `compacted` if the next revision has been
+  /// compacted: read the keys again, as `mirror` does automatically.
   ///
   /// - Parameters:
-  ///   - from: begin with this revision, which may be past; nil: with what comes from now on.
-  ///   - wantsPrevious: events carry the key as it was before, too.
+  ///   - from: the first revision, which may be in the past; nil for future changes only.
+  ///   - wantsPrevious: whether events include the previous key-value pair.
   public func watch(
     _ range: KeyRange, from: Revision? = nil, wantsPrevious: Bool = false
   ) -> WatchSequence {

@@ -1,11 +1,11 @@
 import Glibc
 package import NetworkTypes
 
-/// The virtual address on an interface, with a lifetime that the kernel ends: the coarse net under
-/// the gate, and what makes this host the address' end point at all.
+/// A virtual IP on an interface, with a lifetime that the kernel enforces as a coarse fallback for
+/// the fence.
 ///
-/// Always a host address (/32 or /128): as the first /24 of an interface its expiry would take the
-/// node's own address along (promote_secondaries). Owned by one thread.
+/// It is always a host address (/32 or /128): as an interface's primary /24, its expiry would also
+/// remove the node's own address (promote_secondaries). Not thread-safe.
 package final class AddressLease {
   package let address: IPAddress
   package let interface: NetworkInterface
@@ -15,8 +15,8 @@ package final class AddressLease {
   private let group: SolicitedNodeGroup?
   private var isAdded = false
 
-  /// Nothing is configured yet.
-  package init(_ address: IPAddress, on interface: NetworkInterface) throws(NetworkFault) {
+  /// Does not add the address; `renew` does.
+  package init(_ address: IPAddress, on interface: NetworkInterface) throws(NetworkError) {
     self.address = address
     self.interface = interface
     socket = try NetlinkSocket(.route)
@@ -27,45 +27,45 @@ package final class AddressLease {
       }
   }
 
-  /// Adds the address, or gives it `seconds` (at least 2) more from now. The kernel counts whole
-  /// seconds and is up to 0.7 s late. Throws `addressTaken` when somebody else configured it.
-  package func renew(seconds: UInt32) throws(NetworkFault) {
+  /// Adds the address or resets its lifetime to `seconds` (at least 2). The kernel expires it up to
+  /// 0.7 s late. Throws `addressTaken` if another program configured it.
+  package func renew(seconds: UInt32) throws(NetworkError) {
     precondition(seconds >= 2, "a lifetime of \(seconds) s ends before it can be renewed")
-    if !isAdded { try refuseStrangers() }
+    if !isAdded { try rejectForeignAddresses() }
     try socket.request(
-      [RouteMessages.setAddress(address, on: interface, seconds: seconds)], "add the address")
-    try awaitArrival()
+      [RTNetlinkMessages.setAddress(address, on: interface, seconds: seconds)], "add the address")
+    try waitForLocalRoute()
     isAdded = true
   }
 
-  /// RTM_NEWADDR for IPv6 returns before the kernel treats the address as its own: a client's first
-  /// packet would be lost, and repeated only after a second. It takes some milliseconds, and none
-  /// when the address was there; after `Limits.arrivalLooks` it counts as there.
-  private func awaitArrival() throws(NetworkFault) {
+  /// For IPv6, RTM_NEWADDR returns some milliseconds before the address is local. A client's first
+  /// packet would be lost and retransmitted only after a second. Gives up silently after
+  /// `Limits.routePollAttempts`.
+  private func waitForLocalRoute() throws(NetworkError) {
     guard address.family == .v6 else { return }
-    for _ in 0..<Limits.arrivalLooks {
-      do throws(NetworkFault) {
-        let route = try socket.ask(
-          RouteMessages.route(to: address), "look up the route to the address")
-        if RouteMessages.isLocal(route) { return }
+    for _ in 0..<Limits.routePollAttempts {
+      do throws(NetworkError) {
+        let route = try socket.get(
+          RTNetlinkMessages.route(to: address), "look up the route to the address")
+        if RTNetlinkMessages.isLocal(route) { return }
       } catch .refused(_, ENETUNREACH), .refused(_, EHOSTUNREACH) {
         // No route at all, so far.
       }
-      usleep(Limits.arrivalPause)
+      usleep(Limits.routePollMicroseconds)
     }
   }
 
-  /// Takes the address away; that it is gone already is success.
-  package func remove() throws(NetworkFault) {
+  /// Removes the address. Succeeds if it is already gone.
+  package func remove() throws(NetworkError) {
     isAdded = false
     try Self.remove(address, index: interface.index, by: socket)
   }
 
-  /// Removes what an earlier process of ours left of this address, on whatever interface: true when
-  /// there was something. Call it before `Gate.removeLeftovers`: without its gate an address is
-  /// open.
+  /// Removes this address from any interface on which an earlier Quoin process left it, and returns
+  /// whether there was one. Call it before `AddressFence.removeLeftovers`, or the address would be
+  /// unfenced.
   @discardableResult
-  package static func removeLeftovers(of address: IPAddress) throws(NetworkFault) -> Bool {
+  package static func removeLeftovers(of address: IPAddress) throws(NetworkError) -> Bool {
     let socket = try NetlinkSocket(.route)
     let leftovers = try ConfiguredAddress.all(of: address, by: socket).filter(\.isOurs)
     for leftover in leftovers {
@@ -74,21 +74,23 @@ package final class AddressLease {
     return !leftovers.isEmpty
   }
 
-  /// A replacing RTM_NEWADDR would make a stranger's address mortal, or add ours beside it.
-  private func refuseStrangers() throws(NetworkFault) {
-    let strangers = try ConfiguredAddress.all(of: address, by: socket).filter {
+  /// RTM_NEWADDR with replace would put a lifetime on another program's address, or add a
+  /// duplicate.
+  private func rejectForeignAddresses() throws(NetworkError) {
+    let foreign = try ConfiguredAddress.all(of: address, by: socket).filter {
       !$0.isOurs || $0.interface != interface.index
     }
-    if let stranger = strangers.first { throw .addressTaken(interface: stranger.interface) }
+    if let conflict = foreign.first { throw .addressTaken(interface: conflict.interface) }
   }
 
   private static func remove(
     _ address: IPAddress, index: Int32, by socket: NetlinkSocket
-  ) throws(NetworkFault) {
+  ) throws(NetworkError) {
     do {
-      try socket.request([RouteMessages.removeAddress(address, index: index)], "remove the address")
+      try socket.request(
+        [RTNetlinkMessages.removeAddress(address, index: index)], "remove the address")
     } catch .refused(_, EADDRNOTAVAIL), .refused(_, ENODEV) {
-      // Run out, or taken away together with its interface.
+      // The address expired or was removed with its interface.
     }
   }
 }

@@ -9,9 +9,9 @@ struct ConfiguredAddress: Equatable {
   let address: IPAddress
   let prefixLength: UInt8
   let interface: Int32
-  /// The prefix is the whole address, as ours always is.
+  /// Whether this is a /32 or /128, as Quoin's addresses always are.
   var isHost: Bool { Int(prefixLength) == address.family.byteCount * 8 }
-  /// It bears our tag: a process of ours has put it there.
+  /// Whether the address is tagged as added by Quoin.
   let isOurs: Bool
 
   /// Nil for any other message, and for one that is cut short.
@@ -32,32 +32,32 @@ struct ConfiguredAddress: Equatable {
     self.prefixLength = prefixLength
     self.interface = interface
     let label = payload(3).map { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
-    let isTagged = payload(11).map { Array($0) == [RouteMessages.tag] } ?? false
+    let isTagged = payload(11).map { Array($0) == [RTNetlinkMessages.tag] } ?? false
     let flags = payload(8).flatMap { ByteOrder.host($0, at: 0, as: UInt32.self) } ?? 0
-    let isMortal = address.family == .v6 && Self.isMortal(flags, lifetimes: payload(6))
-    // Nothing but whole addresses: what an operator tagged so by chance is not removed.
+    let looksLikeLease = address.family == .v6 && Self.looksLikeLease(flags, lifetimes: payload(6))
+    // Only host addresses count, so that an operator's address with the same tag is not removed.
     isOurs =
       Int(prefixLength) == address.family.byteCount * 8
-      && (isTagged || isMortal || label?.hasSuffix(RouteMessages.labelSuffix) == true)
+      && (isTagged || looksLikeLease || label?.hasSuffix(RTNetlinkMessages.labelSuffix) == true)
   }
 
-  /// Kernels before 5.18 keep no tag, and IPv6 has no label. Nobody else adds an address that is
-  /// deprecated from the start, has neither a route nor a test for duplicates, and ends within a
-  /// minute.
-  private static func isMortal(_ flags: UInt32, lifetimes: ArraySlice<UInt8>?) -> Bool {
-    let marks = RouteMessages.noDuplicateDetection | RouteMessages.noPrefixRoute
-    guard flags & marks == marks, let lifetimes,
+  /// Recognizes Quoin's IPv6 addresses on kernels before 5.18, which keep no tag (and IPv6 has no
+  /// label): deprecated from the start, no prefix route, no duplicate detection, and a lifetime of
+  /// at most a minute.
+  private static func looksLikeLease(_ flags: UInt32, lifetimes: ArraySlice<UInt8>?) -> Bool {
+    let leaseFlags = RTNetlinkMessages.noDuplicateDetection | RTNetlinkMessages.noPrefixRoute
+    guard flags & leaseFlags == leaseFlags, let lifetimes,
       let preferred = ByteOrder.host(lifetimes, at: 0, as: UInt32.self),
       let valid = ByteOrder.host(lifetimes, at: 4, as: UInt32.self)
     else { return false }
-    return preferred == 0 && valid <= Limits.longestLifetime
+    return preferred == 0 && valid <= Limits.maxLifetime
   }
 
-  /// All of this host that are `address`, whatever their interface.
+  /// The entries for `address` on all interfaces.
   static func all(
     of address: IPAddress, by socket: NetlinkSocket
-  ) throws(NetworkFault) -> [ConfiguredAddress] {
-    try socket.dump(RouteMessages.listAddresses(address.family), "list addresses")
+  ) throws(NetworkError) -> [ConfiguredAddress] {
+    try socket.dump(RTNetlinkMessages.listAddresses(address.family), "list addresses")
       .compactMap(ConfiguredAddress.init).filter { $0.address == address }
   }
 }

@@ -1,16 +1,15 @@
 import Glibc
 import NetworkTypes
 
-/// Membership of the group in which questions about an IPv6 address are asked (RFC 4291 §2.7.1).
+/// Membership of an IPv6 address's solicited-node multicast group (RFC 4291 §2.7.1).
 ///
-/// The kernel joins it for an address by itself, but only some milliseconds after RTM_NEWADDR has
-/// returned: a question asked meanwhile is lost, and repeated after a second. Whoever joined before
-/// loses none.
+/// The kernel joins it only some milliseconds after RTM_NEWADDR returns. A solicitation in that
+/// window is lost and retransmitted after a second; joining early avoids that.
 final class SolicitedNodeGroup {
   private let descriptor: Int32
 
-  /// Joins on the interface, until the end of this value.
-  init(of address: IPAddress, on interface: NetworkInterface) throws(NetworkFault) {
+  /// Joins the group for the lifetime of this object.
+  init(of address: IPAddress, on interface: NetworkInterface) throws(NetworkError) {
     descriptor = socket(AF_INET6, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { throw .system("open a multicast socket", errno) }
     // linux/in6.h, struct ipv6_mreq: the group, the interface; IPV6_ADD_MEMBERSHIP is 20.

@@ -40,10 +40,10 @@ package struct ForwardingTable {
   /// Replaces the table in one step; nil removes it. Tracked connections keep their backends.
   @discardableResult
   package func install(
-    _ forwarding: Forwarding?, by socket: GateSocket
-  ) throws(NetworkFault) -> InstalledTable? {
-    var batch = TableBatch(GateRules.table(of: address), family: family)
-    // Deleting what is not there would fail.
+    _ forwarding: PortForwardingRule?, by socket: NFTablesSocket
+  ) throws(NetworkError) -> InstalledNFTable? {
+    var batch = NFTablesBatch(FenceRules.table(of: address), family: family)
+    // Add the table first, because deleting a missing table fails.
     batch.addTable()
     batch.deleteTable()
     if let forwarding {
@@ -51,12 +51,12 @@ package struct ForwardingTable {
       addFilter(forwarding, to: &batch)
       addTranslation(forwarding, to: &batch)
     }
-    let table = try InstalledTable(
+    let table = try InstalledNFTable(
       installing: batch, by: socket.opened(), "install the load balancer rules")
     return forwarding == nil ? nil : table
   }
 
-  private func addFilter(_ forwarding: Forwarding, to batch: inout TableBatch) {
+  private func addFilter(_ forwarding: PortForwardingRule, to batch: inout NFTablesBatch) {
     // NF_CT_STATE_INVALID_BIT and NF_CT_STATE_BIT(IP_CT_ESTABLISHED).
     let (invalid, established) = (ByteOrder.host(UInt32(1)), ByteOrder.host(UInt32(2)))
     batch.addChain("filter", type: "filter", hook: 0, priority: -150)
@@ -73,7 +73,7 @@ package struct ForwardingTable {
     }
   }
 
-  private func addTranslation(_ forwarding: Forwarding, to batch: inout TableBatch) {
+  private func addTranslation(_ forwarding: PortForwardingRule, to batch: inout NFTablesBatch) {
     let length = address.bytes.count
     batch.addChain("to_backend", type: "nat", hook: 0, priority: -100)
     if !forwarding.buckets.isEmpty {
@@ -87,12 +87,13 @@ package struct ForwardingTable {
         to: "to_backend",
         toPort(.equal, forwarding) + [
           source, .load(.transport, offset: 0, count: 2, after: length),
-          .hash(count: length + 4, modulo: Forwarding.bucketCount, seed: forwarding.seed),
+          .hash(count: length + 4, modulo: PortForwardingRule.bucketCount, seed: forwarding.seed),
           .map("buckets", id: 1), .translateDestination(family: family, addressLength: length),
         ])
     }
     batch.addChain("set_source", type: "nat", hook: 4, priority: 100)
-    // A standby's own connections to the address are not translated, and so still have it.
+    // Skip a standby's own connections to the address: they are not translated and keep it as their
+    // destination.
     batch.addRule(
       to: "set_source",
       [
@@ -104,19 +105,21 @@ package struct ForwardingTable {
       ])
   }
 
-  private var source: Expression {
+  private var source: NFTablesExpression {
     .load(.network, offset: address.family == .v4 ? 12 : 8, count: address.bytes.count)
   }
 
-  private var destination: Expression {
+  private var destination: NFTablesExpression {
     .load(.network, offset: address.family == .v4 ? 16 : 24, count: address.bytes.count)
   }
 
   /// Packets of the balancer's protocol for the address, by their destination port.
-  private func toPort(_ comparison: Expression.Comparison, _ rules: Forwarding) -> [Expression] {
+  private func toPort(_ comparison: NFTablesExpression.Comparison, _ rules: PortForwardingRule)
+    -> [NFTablesExpression]
+  {
     [
       destination,
-      .compare(.equal, address.bytes), .load(Expression.Meta.transport),
+      .compare(.equal, address.bytes), .load(NFTablesExpression.MetaKey.transport),
       .compare(.equal, [rules.isUDP ? 17 : 6]), .load(.transport, offset: 2, count: 2),
       .compare(comparison, ByteOrder.network(rules.port)),
     ]

@@ -9,7 +9,7 @@ enum ByteOrder {
     host(value.bigEndian)
   }
 
-  /// The integer at `offset`, or nil where the bytes end before.
+  /// The integer at `offset`, or nil if it is out of bounds.
   static func host<Integer: FixedWidthInteger>(
     _ bytes: ArraySlice<UInt8>, at offset: Int, as type: Integer.Type = Integer.self
   ) -> Integer? {

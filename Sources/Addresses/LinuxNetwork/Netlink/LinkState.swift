@@ -1,19 +1,19 @@
 import NetworkTypes
 
-/// What RTM_NEWLINK says of an interface (linux/rtnetlink.h `struct ifinfomsg`, linux/if_link.h).
+/// An interface's state from RTM_NEWLINK (linux/rtnetlink.h `struct ifinfomsg`, linux/if_link.h).
 struct LinkState: Equatable {
   static let newLink: UInt16 = 16  // RTM_NEWLINK
   static let deletedLink: UInt16 = 17  // RTM_DELLINK
 
-  /// A bridge tells of its ports by messages of its own family: RTM_DELLINK then means that the
-  /// interface left the bridge, not that it is gone.
+  /// Whether the message has family AF_BRIDGE. RTM_DELLINK then means that the interface left the
+  /// bridge, not that it was deleted.
   let isBridgePort: Bool
   let index: Int32
   let isUp: Bool
   let hasCarrier: Bool
-  /// It is a port of a bridge or a bond, which has the addresses.
+  /// Whether the interface is a port of a bridge or bond, which owns the addresses.
   let isEnslaved: Bool
-  /// Nil when the link is no Ethernet.
+  /// Nil if the link is not Ethernet.
   let hardwareAddress: HardwareAddress?
 
   /// Nil for any other message, and for one that is cut short.
@@ -37,12 +37,11 @@ struct LinkState: Equatable {
         .flatMap { HardwareAddress(bytes: $0.payload) } : nil
   }
 
-  /// Neighbours may ask for any of this host's addresses there.
-  var mayAnswer: Bool { hardwareAddress != nil && !isEnslaved }
+  /// Whether the interface can answer ARP or NDP for any of this host's addresses.
+  var canAnswerARP: Bool { hardwareAddress != nil && !isEnslaved }
 
-  /// All of this host.
-  static func all(by socket: NetlinkSocket) throws(NetworkFault) -> [LinkState] {
-    try socket.dump(RouteMessages.listLinks(), "list interfaces")
+  static func all(by socket: NetlinkSocket) throws(NetworkError) -> [LinkState] {
+    try socket.dump(RTNetlinkMessages.listLinks(), "list interfaces")
       .compactMap(LinkState.init)
   }
 }

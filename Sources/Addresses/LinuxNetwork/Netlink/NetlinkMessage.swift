@@ -18,7 +18,6 @@ struct NetlinkMessage {
 
   private(set) var bytes: [UInt8]
 
-  /// The message asks for an acknowledgement only if `flags` say so.
   init(_ type: UInt16, _ flags: Flags, header: [UInt8]) {
     bytes = ByteOrder.host(UInt32(0)) + ByteOrder.host(type)
     bytes += ByteOrder.host(flags.union(.request).rawValue)
@@ -26,7 +25,7 @@ struct NetlinkMessage {
     append(padded: header)
   }
 
-  var asksForAcknowledgement: Bool {
+  var requestsAcknowledgement: Bool {
     Flags(rawValue: ByteOrder.host(bytes[...], at: 6) ?? 0).contains(.acknowledge)
   }
 
@@ -35,7 +34,7 @@ struct NetlinkMessage {
     append(padded: payload)
   }
 
-  /// Names end with a zero byte.
+  /// Appends a NUL-terminated string attribute.
   mutating func attribute(_ type: UInt16, _ text: String) {
     attribute(type, Array(text.utf8) + [0])
   }
@@ -47,12 +46,12 @@ struct NetlinkMessage {
     bytes.replaceSubrange(start..<start + 2, with: ByteOrder.host(UInt16(bytes.count - start)))
   }
 
-  /// The bytes to send, with their length and `sequence`, by which the answer is known.
-  func sealed(_ sequence: UInt32) -> [UInt8] {
-    var sealed = bytes
-    sealed.replaceSubrange(0..<4, with: ByteOrder.host(UInt32(bytes.count)))
-    sealed.replaceSubrange(8..<12, with: ByteOrder.host(sequence))
-    return sealed
+  /// The bytes to send, with the length and sequence number filled in.
+  func encoded(_ sequence: UInt32) -> [UInt8] {
+    var encoded = bytes
+    encoded.replaceSubrange(0..<4, with: ByteOrder.host(UInt32(bytes.count)))
+    encoded.replaceSubrange(8..<12, with: ByteOrder.host(sequence))
+    return encoded
   }
 
   private mutating func append(padded payload: [UInt8]) {

@@ -1,5 +1,4 @@
-/// One message from the kernel. Its bytes are taken for what they are: nothing in them is trusted
-/// to be as long as it says.
+/// One netlink message from the kernel. All length fields are bounds-checked.
 struct NetlinkReply {
   enum Kind: UInt16 {
     case error = 2  // NLMSG_ERROR: with code 0 an acknowledgement
@@ -16,7 +15,7 @@ struct NetlinkReply {
   let sequence: UInt32
   let payload: ArraySlice<UInt8>
 
-  /// NLM_F_DUMP_INTR: what was listed changed meanwhile.
+  /// NLM_F_DUMP_INTR: the list changed during the dump.
   var wasInterrupted: Bool { flags & 0x10 != 0 }
 
   /// The positive errno of an NLMSG_ERROR or NLMSG_DONE; zero acknowledges.
@@ -25,7 +24,7 @@ struct NetlinkReply {
     return ByteOrder.host(payload, at: 0, as: Int32.self).map { $0 == .min ? .max : abs($0) }
   }
 
-  /// The messages in one datagram, or nil when a length leads out of it.
+  /// The messages in one datagram, or nil if a length is out of bounds.
   static func all(in datagram: [UInt8]) -> [NetlinkReply]? {
     var rest = datagram[...]
     var replies: [NetlinkReply] = []
@@ -44,7 +43,7 @@ struct NetlinkReply {
     return replies
   }
 
-  /// The attributes behind a family header of `headerLength`; what is cut off is left out.
+  /// The attributes after a family header of `headerLength` bytes. Truncated ones are omitted.
   func attributes(after headerLength: Int) -> [Attribute] {
     Self.attributes(in: payload.dropFirst((headerLength + 3) & ~3))
   }

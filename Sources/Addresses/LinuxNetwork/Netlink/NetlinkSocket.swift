@@ -1,12 +1,12 @@
 import Glibc
 
-/// A conversation with the kernel (netlink(7)). Requests are worked off within sendto(2), so that
-/// every answer to one is there when it returns: nothing here waits.
+/// A netlink(7) socket. The kernel processes requests inside sendto(2), so replies are ready when
+/// it returns and no method blocks.
 final class NetlinkSocket {
   /// linux/netlink.h: NETLINK_ROUTE, NETLINK_SOCK_DIAG, NETLINK_NETFILTER.
   enum Family: Int32 {
     case route = 0
-    case socketDiagnosis = 4
+    case socketDiagnostics = 4
     case netfilter = 12
   }
 
@@ -14,8 +14,8 @@ final class NetlinkSocket {
   private var sequence: UInt32 = 0
   private var buffer = [UInt8](repeating: 0, count: Limits.datagram)
 
-  /// With `groups` (RTMGRP_ bits) the socket hears of changes too.
-  init(_ family: Family, groups: UInt32 = 0) throws(NetworkFault) {
+  /// - Parameter groups: the RTMGRP_ multicast groups to subscribe to.
+  init(_ family: Family, groups: UInt32 = 0) throws(NetworkError) {
     descriptor = socket(
       AF_NETLINK, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue),
       family.rawValue)
@@ -31,62 +31,61 @@ final class NetlinkSocket {
 
   deinit { close(descriptor) }
 
-  /// Sends the messages as one datagram and reads the kernel's answer to each that asks for one.
-  /// Throws `refused` with the first error; in an nf_tables batch nothing has happened then.
-  func request(_ messages: [NetlinkMessage], _ operation: String) throws(NetworkFault) {
+  /// Sends the messages as one datagram and reads their acknowledgements. Throws the first error,
+  /// in which case an nf_tables batch has had no effect.
+  func request(_ messages: [NetlinkMessage], _ operation: String) throws(NetworkError) {
     let sequences = try send(messages, operation)
-    let count = messages.filter(\.asksForAcknowledgement).count
-    var acknowledgements = Acknowledgements(to: sequences, expecting: count)
+    let count = messages.filter(\.requestsAcknowledgement).count
+    var acknowledgements = NetlinkAckTracker(to: sequences, expecting: count)
     while let replies = try receive(operation) {
-      for reply in replies { acknowledgements.note(reply) }
+      for reply in replies { acknowledgements.record(reply) }
     }
-    try acknowledgements.settle(operation)
+    try acknowledgements.validate(operation)
   }
 
-  /// The kernel's one answer to a question. Throws `refused` with the error that it may be.
-  func ask(_ question: NetlinkMessage, _ operation: String) throws(NetworkFault) -> NetlinkReply {
-    let sequences = try send([question], operation)
+  /// Sends a query and returns its single reply. Throws if the reply is an error.
+  func get(_ query: NetlinkMessage, _ operation: String) throws(NetworkError) -> NetlinkReply {
+    let sequences = try send([query], operation)
     while let replies = try receive(operation) {
       for reply in replies where sequences.contains(reply.sequence) {
         if let code = reply.code, code != 0 { throw .system(operation, code) }
         return reply
       }
     }
-    throw .unreadable(operation: operation)
+    throw .invalidResponse(operation: operation)
   }
 
-  /// Everything that the kernel lists in answer to `message`; again from the start when the list
-  /// changed meanwhile.
-  func dump(_ message: NetlinkMessage, _ operation: String) throws(NetworkFault) -> [NetlinkReply] {
+  /// Returns all replies to a dump request, restarting if the list changes meanwhile.
+  func dump(_ message: NetlinkMessage, _ operation: String) throws(NetworkError) -> [NetlinkReply] {
     for _ in 0..<Limits.dumpAttempts {
       if let replies = try dumpOnce(message, operation) { return replies }
     }
-    throw .unreadable(operation: operation)
+    throw .invalidResponse(operation: operation)
   }
 
   private func dumpOnce(
     _ message: NetlinkMessage, _ operation: String
-  ) throws(NetworkFault) -> [NetlinkReply]? {
+  ) throws(NetworkError) -> [NetlinkReply]? {
     let sequences = try send([message], operation)
     var all: [NetlinkReply] = []
-    var isWhole = true
+    var isConsistent = true
     while let replies = try receive(operation) {
       for reply in replies where sequences.contains(reply.sequence) {
-        isWhole = isWhole && !reply.wasInterrupted
+        isConsistent = isConsistent && !reply.wasInterrupted
         guard let code = reply.code else {
           all.append(reply)
           continue
         }
         if code != 0 { throw .system(operation, code) }
-        return isWhole ? all : nil
+        return isConsistent ? all : nil
       }
     }
-    throw .unreadable(operation: operation)
+    throw .invalidResponse(operation: operation)
   }
 
-  /// The next datagram of the kernel, nil when none is there. Throws `refused` with ENOBUFS when
-  /// there was no room for what it had to say.
-  func receive(_ operation: String) throws(NetworkFault) -> [NetlinkReply]? {
+  /// The next datagram, or nil if none is queued. Throws `refused` with ENOBUFS after a receive
+  /// buffer overrun.
+  func receive(_ operation: String) throws(NetworkError) -> [NetlinkReply]? {
     while true {
       var sender = [UInt8](repeating: 0, count: 12)
       var senderLength = socklen_t(sender.count)
@@ -106,22 +105,22 @@ final class NetlinkSocket {
       // Other processes may write to a netlink socket too; the kernel's port is 0.
       guard ByteOrder.host(sender[...], at: 4, as: UInt32.self) == 0 else { continue }
       guard count <= buffer.count, let replies = NetlinkReply.all(in: Array(buffer[..<count]))
-      else { throw .unreadable(operation: operation) }
+      else { throw .invalidResponse(operation: operation) }
       return replies
     }
   }
 
   private func send(
     _ messages: [NetlinkMessage], _ operation: String
-  ) throws(NetworkFault) -> ClosedRange<UInt32> {
-    // What an earlier call left unread must not be mistaken for answers to this one.
+  ) throws(NetworkError) -> ClosedRange<UInt32> {
+    // Discard replies left unread by an earlier call.
     while try receive(operation) != nil {}
     if sequence > .max - UInt32(messages.count) - 1 { sequence = 0 }
     let first = sequence + 1
     var bytes: [UInt8] = []
     for message in messages {
       sequence += 1
-      bytes += message.sealed(sequence)
+      bytes += message.encoded(sequence)
     }
     let sent = bytes.withUnsafeBytes { bytes in
       Glibc.send(descriptor, bytes.baseAddress, bytes.count, 0)
@@ -131,7 +130,7 @@ final class NetlinkSocket {
   }
 }
 
-/// Lends bytes laid out as one of the kernel's socket addresses to a system call.
+/// Calls `body` with the bytes as a `sockaddr` pointer.
 func withSocketAddress<Result>(
   _ bytes: [UInt8], _ body: (UnsafePointer<sockaddr>?, socklen_t) -> Result
 ) -> Result {

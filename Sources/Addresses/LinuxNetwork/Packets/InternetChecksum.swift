@@ -12,8 +12,8 @@ enum InternetChecksum {
     return ~UInt16(sum)
   }
 
-  /// Of a TCP segment or an ICMPv6 message, with the pseudo header of RFC 9293 §3.1 or RFC 8200
-  /// §8.1: their sums are equal, because zeros add nothing.
+  /// The checksum of a TCP segment or ICMPv6 message. One pseudo header layout serves both RFC 9293
+  /// §3.1 and RFC 8200 §8.1, because zeros do not change the sum.
   static func ofSegment(
     _ segment: [UInt8], protocolNumber: UInt8, source: [UInt8], destination: [UInt8]
   ) -> UInt16 {

@@ -9,24 +9,23 @@ struct ARPFrame: Equatable {
 
   static let etherType: UInt16 = 0x0806
   static let byteCount = 42
-  /// Hardware type Ethernet, protocol IPv4, six bytes and four.
+  /// Hardware type Ethernet, protocol IPv4, and their address lengths.
   private static let kind: [UInt8] = [0, 1, 8, 0, 6, 4]
   private static let broadcast = [UInt8](repeating: 0xff, count: 6)
-  private static let nobody = [UInt8](repeating: 0, count: 6)
+  private static let zeroMAC = [UInt8](repeating: 0, count: 6)
 
   let operation: Operation
   let senderHardware: HardwareAddress
   let sender: IPAddress
-  /// Zeros in a question.
+  /// All zeros in a request.
   let targetHardware: [UInt8]
   let target: IPAddress
 
-  /// RFC 5227 §2.3: everybody who knows the address learns that it is here; some stacks heed only
-  /// the request, some only the reply.
+  /// Gratuitous ARP (RFC 5227 §2.3), as both request and reply, because some stacks honor only one.
   static func announcements(of address: IPAddress, at hardware: HardwareAddress) -> [ARPFrame] {
     [
       ARPFrame(
-        operation: .request, senderHardware: hardware, sender: address, targetHardware: nobody,
+        operation: .request, senderHardware: hardware, sender: address, targetHardware: zeroMAC,
         target: address),
       ARPFrame(
         operation: .reply, senderHardware: hardware, sender: address,
@@ -34,14 +33,14 @@ struct ARPFrame: Equatable {
     ]
   }
 
-  /// RFC 5227 §2.1.1: asks without a sender, so that nobody learns anything from the question.
+  /// An ARP probe (RFC 5227 §2.1.1). It has no sender IP, so it updates no ARP cache.
   static func probe(for address: IPAddress, from hardware: HardwareAddress) -> ARPFrame {
     ARPFrame(
       operation: .request, senderHardware: hardware, sender: .unspecified(.v4),
-      targetHardware: nobody, target: address)
+      targetHardware: zeroMAC, target: address)
   }
 
-  /// The frame, to everybody on the segment.
+  /// The encoded broadcast frame.
   var bytes: [UInt8] {
     Self.broadcast + senderHardware.bytes + ByteOrder.network(Self.etherType) + Self.kind
       + ByteOrder.network(operation.rawValue) + senderHardware.bytes + sender.bytes
@@ -59,7 +58,7 @@ struct ARPFrame: Equatable {
     self.target = target
   }
 
-  /// Nil for anything but ARP for IPv4 on Ethernet; padding behind it is no matter.
+  /// Nil unless the frame is ARP for IPv4 on Ethernet. Trailing padding is ignored.
   init?(_ frame: [UInt8]) {
     guard frame.count >= Self.byteCount,
       ByteOrder.network(frame[...], at: 12) == Self.etherType,
@@ -74,11 +73,11 @@ struct ARPFrame: Equatable {
       targetHardware: Array(frame[32..<38]), target: target)
   }
 
-  /// What it says about `address` to the host that has `ownHardware`; nil if nothing.
-  func event(about address: IPAddress, to ownHardware: HardwareAddress) -> SegmentEvent? {
+  /// The event for `address`, or nil if the frame is unrelated or was sent by this host.
+  func event(about address: IPAddress, to ownHardware: HardwareAddress) -> NeighborEvent? {
     if senderHardware == ownHardware { return nil }
     if sender == address { return .claimed(by: senderHardware) }
     guard operation == .request, target == address else { return nil }
-    return sender.isUnspecified ? .probed(by: senderHardware) : .asked(by: senderHardware)
+    return sender.isUnspecified ? .probed(by: senderHardware) : .requested(by: senderHardware)
   }
 }

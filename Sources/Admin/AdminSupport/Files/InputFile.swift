@@ -6,7 +6,7 @@ internal import SystemPackage
 package struct InputFile: ~Copyable {
   private let descriptor: FileDescriptor
   private let isOwned: Bool
-  /// Where `rewind` returns to; nil: what was read of this input is gone, as of a pipe.
+  /// The offset that `rewind` returns to, or nil if the input is not seekable, such as a pipe.
   private let start: Int64?
   let name: String
   private let monitor: any ProgressMonitor
@@ -36,10 +36,9 @@ package struct InputFile: ~Copyable {
     return path != "-" && stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
   }
 
-  /// Whether everything can be read a second time.
-  var isRepeatable: Bool { start != nil }
+  var isSeekable: Bool { start != nil }
 
-  /// Goes back to where reading began. Only of an input that `isRepeatable`.
+  /// Seeks back to the initial offset. Throws unless `isSeekable`.
   func rewind() throws(CommandFailure) {
     guard let start, (try? descriptor.seek(offset: start, from: .start)) != nil else {
       throw CommandFailure(
@@ -47,13 +46,13 @@ package struct InputFile: ~Copyable {
     }
   }
 
-  /// Bytes in the file; nil when nobody can tell, as of a pipe.
+  /// The file's size in bytes, or nil if it is unknown, as for a pipe.
   var size: Int? { Self.size(of: descriptor) }
 
   private static func size(of descriptor: FileDescriptor) -> Int? {
-    guard let place = try? descriptor.seek(offset: 0, from: .current),
+    guard let offset = try? descriptor.seek(offset: 0, from: .current),
       let end = try? descriptor.seek(offset: 0, from: .end),
-      (try? descriptor.seek(offset: place, from: .start)) != nil
+      (try? descriptor.seek(offset: offset, from: .start)) != nil
     else { return nil }
     return Int(end)
   }
@@ -74,14 +73,14 @@ package struct InputFile: ~Copyable {
     }
   }
 
-  /// Whether `read` will not wait; looks for a tenth of a second, or until a signal.
+  /// Whether `read` would not block. Polls for up to 100 ms, or until a signal arrives.
   private var isReady: Bool {
-    var place = pollfd(fd: descriptor.rawValue, events: Int16(POLLIN), revents: 0)
-    let found = poll(&place, 1, 100)
+    var request = pollfd(fd: descriptor.rawValue, events: Int16(POLLIN), revents: 0)
+    let found = poll(&request, 1, 100)
     return found > 0 || (found < 0 && errno != EINTR)
   }
 
-  /// Everything, if that is at most `limit` bytes.
+  /// Reads the rest of the input. Throws if it exceeds `limit` bytes.
   package func readAll(limit: Int) throws(CommandFailure) -> Bytes {
     var bytes: [UInt8] = []
     while true {

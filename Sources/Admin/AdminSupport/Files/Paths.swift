@@ -1,7 +1,7 @@
 internal import Glibc
 internal import SystemPackage
 
-/// Paths that a user has given.
+/// Helpers for user-supplied paths.
 package enum Paths {
   /// `path` relative to the working directory, normalized. Symbolic links are not resolved.
   package static func absolute(_ path: String) throws(CommandFailure) -> String {
@@ -18,8 +18,8 @@ package enum Paths {
     return FilePath(String(cString: working)).pushing(given).lexicallyNormalized().string
   }
 
-  /// Whether something has this path. Throws if that cannot be determined, so that an unreadable
-  /// file is never taken for a missing one.
+  /// Whether the path exists. Throws if that cannot be determined, so that an unreadable file is
+  /// never mistaken for a missing one.
   package static func exists(_ path: String) throws(CommandFailure) -> Bool {
     guard access(path, F_OK) != 0 else { return true }
     let cause = Errno(rawValue: errno)

@@ -13,7 +13,7 @@ package struct SavedPermissions: Equatable {
     (user, group, mode) = (status.st_uid, status.st_gid, status.st_mode & 0o7777)
   }
 
-  /// Gives them back to `path`, if they have changed.
+  /// Restores the saved owner, group and mode of `path` if they have changed.
   package func restore(to path: String) throws(CommandFailure) {
     guard SavedPermissions(of: path) != self else { return }
     guard chown(path, user, group) == 0, chmod(path, mode) == 0 else {

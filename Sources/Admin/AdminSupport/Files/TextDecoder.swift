@@ -1,21 +1,20 @@
 internal import BinaryCodec
 internal import Glibc
 
-/// Turns text of another encoding into UTF-8, chunk by chunk: iconv(3), which knows what Windows,
-/// old systems and other alphabets use.
+/// Converts text from another encoding to UTF-8 incrementally, using iconv(3).
 package final class TextDecoder {
-  /// The input does not fit its encoding.
-  package struct InvalidByte: Error, Equatable {
-    /// Counted from the start of all that was decoded.
+  /// The input is not valid in its encoding.
+  package struct InvalidByteError: Error, Equatable {
+    /// The byte offset from the start of the input.
     let at: Int
   }
 
   private let converter: iconv_t
-  /// The start of a letter whose end the next chunk brings.
+  /// The leading bytes of a character that continues in the next chunk.
   private var rest: [UInt8] = []
   private var taken = 0
 
-  /// Nil when there is no such encoding here.
+  /// Returns nil if this system does not support the encoding.
   package init?(_ encoding: TextEncoding) {
     guard let converter = iconv_open("UTF-8", encoding.name), Int(bitPattern: converter) != -1
     else { return nil }
@@ -25,7 +24,7 @@ package final class TextDecoder {
   deinit { iconv_close(converter) }
 
   /// Converts the next chunk to UTF-8. An incomplete character waits for the following chunk.
-  package func decode(_ chunk: [UInt8]) throws(InvalidByte) -> [UInt8] {
+  package func decode(_ chunk: [UInt8]) throws(InvalidByteError) -> [UInt8] {
     var input = rest + chunk
     var output: [UInt8] = []
     var from = 0
@@ -34,9 +33,9 @@ package final class TextDecoder {
       output += step.text
       from += step.taken
       switch step.errno {
-      // More than there was room for.
+      // The output buffer is full.
       case E2BIG: continue
-      case EILSEQ: throw InvalidByte(at: taken + from)
+      case EILSEQ: throw InvalidByteError(at: taken + from)
       default: break
       }
       if step.errno != 0 || step.taken == 0 { break }
@@ -46,31 +45,32 @@ package final class TextDecoder {
     return output
   }
 
-  /// Refuses an end in the middle of a letter.
-  func finish() throws(InvalidByte) {
-    guard rest.isEmpty else { throw InvalidByte(at: taken) }
+  /// Throws if the input ended in the middle of a character.
+  func finish() throws(InvalidByteError) {
+    guard rest.isEmpty else { throw InvalidByteError(at: taken) }
   }
 
-  /// What one call makes of the input: at most four bytes for each, as UTF-8 has them.
+  /// Calls iconv once, with an output buffer of four bytes per input byte, the longest UTF-8
+  /// sequence.
   private func convert(
     _ input: inout [UInt8], from: Int
   ) -> (text: [UInt8], taken: Int, errno: CInt) {
     var taken = 0
-    var fault: CInt = 0
-    let room = (input.count - from) * 4 + 16
-    let text = [UInt8](unsafeUninitializedCapacity: room) { output, filled in
+    var error: CInt = 0
+    let capacity = (input.count - from) * 4 + 16
+    let text = [UInt8](unsafeUninitializedCapacity: capacity) { output, filled in
       input.withUnsafeMutableBytes { bytes in
         output.withMemoryRebound(to: CChar.self) { output in
           var next = bytes.baseAddress?.advanced(by: from).assumingMemoryBound(to: CChar.self)
-          var left = bytes.count - from
-          var place = output.baseAddress
-          var free = room
-          if iconv(converter, &next, &left, &place, &free) == -1 { fault = errno }
-          taken = bytes.count - from - left
-          filled = room - free
+          var remaining = bytes.count - from
+          var destination = output.baseAddress
+          var free = capacity
+          if iconv(converter, &next, &remaining, &destination, &free) == -1 { error = errno }
+          taken = bytes.count - from - remaining
+          filled = capacity - free
         }
       }
     }
-    return (text, taken, fault)
+    return (text, taken, error)
   }
 }

@@ -1,19 +1,19 @@
 internal import BinaryCodec
 internal import Glibc
 
-/// How the letters of a text file are stored, by its name for iconv(3).
+/// A character encoding, identified by its iconv(3) name.
 package struct TextEncoding: Hashable, Sendable {
   package let name: String
 
   static let utf8 = TextEncoding(name: "UTF-8")
-  /// None: the bytes of the file are taken as they are.
+  /// No decoding: the file's bytes are used unchanged.
   package static let bytes = TextEncoding(name: "bytes")
-  /// What Windows saves in western Europe and America where it does not say otherwise.
-  package static let western = TextEncoding(name: "windows-1252")
+  /// The default Windows encoding in western Europe and the Americas.
+  package static let windows1252 = TextEncoding(name: "windows-1252")
 
-  /// What a file begins with that says how it is stored (Unicode 16, section 23.8). The mark of
-  /// UTF-32 begins like that of UTF-16, so it comes first.
-  private static let marks: [(bytes: [UInt8], encoding: TextEncoding)] = [
+  /// The byte-order marks (Unicode 16, section 23.8). UTF-32 comes first because the UTF-16LE mark
+  /// is a prefix of the UTF-32LE one.
+  private static let byteOrderMarks: [(bytes: [UInt8], encoding: TextEncoding)] = [
     ([0xef, 0xbb, 0xbf], utf8),
     ([0xff, 0xfe, 0, 0], TextEncoding(name: "UTF-32LE")),
     ([0, 0, 0xfe, 0xff], TextEncoding(name: "UTF-32BE")),
@@ -22,17 +22,17 @@ package struct TextEncoding: Hashable, Sendable {
   ]
 
   /// The encoding that a byte-order mark names, and the mark's length.
-  static func marked(_ start: [UInt8]) -> (encoding: TextEncoding, length: Int)? {
-    marks.first { start.starts(with: $0.bytes) }.map { ($0.encoding, $0.bytes.count) }
+  static func detectBOM(_ start: [UInt8]) -> (encoding: TextEncoding, length: Int)? {
+    byteOrderMarks.first { start.starts(with: $0.bytes) }.map { ($0.encoding, $0.bytes.count) }
   }
 
-  /// Whether more bytes could make `start` another mark, or one at all.
-  static func mayBecomeMark(_ start: [UInt8]) -> Bool {
-    marks.contains { $0.bytes.count > start.count && $0.bytes.starts(with: start) }
+  /// Whether `start` is a proper prefix of a byte-order mark.
+  static func isPartialBOM(_ start: [UInt8]) -> Bool {
+    byteOrderMarks.contains { $0.bytes.count > start.count && $0.bytes.starts(with: start) }
   }
 
-  /// UTF-16 without a mark, when `start` looks so: every other byte of Latin letters is zero.
-  static func unmarked(_ start: [UInt8]) -> TextEncoding? {
+  /// Detects UTF-16 without a byte-order mark: in ASCII text, every other byte is zero.
+  static func guessUTF16(_ start: [UInt8]) -> TextEncoding? {
     guard start.count >= 4 else { return nil }
     let isLetter = start[..<4].map { $0 >= 0x20 && $0 < 0x7f || $0 == 0x09 }
     let isZero = start[..<4].map { $0 == 0 }
@@ -49,7 +49,7 @@ extension TextEncoding {
     case "utf-8", "utf8": self = .utf8
     case "bytes": self = .bytes
     default:
-      // Behind a slash iconv reads what to do with letters that do not fit.
+      // Reject slashes: iconv treats what follows as error-handling options, such as `//IGNORE`.
       self.init(name: argument)
       guard !argument.contains("/"), TextDecoder(self) != nil else { return nil }
     }

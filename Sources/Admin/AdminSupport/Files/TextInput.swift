@@ -1,16 +1,16 @@
 package import BinaryCodec
 
-/// A text file as UTF-8, whatever it was saved as, read in chunks.
+/// Reads a text file in chunks, converted to UTF-8.
 ///
-/// A byte-order mark says how the rest is stored, and is no part of it. Without one the file is
-/// what `declared` says, else UTF-8; whether it really is that is for whoever cuts it into lines,
-/// and can name the line.
+/// A byte-order mark determines the encoding and is stripped. Without one, the encoding is
+/// `declared` or else UTF-8. Validating UTF-8 is left to the caller, which can report the line
+/// number.
 package struct TextInput: ~Copyable {
   private let file: InputFile
   private let declared: TextEncoding?
   private var encoding = TextEncoding.utf8
   private var decoder: TextDecoder?
-  private var isBegun = false
+  private var hasStarted = false
 
   package init(_ path: String, encoding: TextEncoding? = nil, monitor: any ProgressMonitor)
     throws(CommandFailure)
@@ -26,17 +26,17 @@ package struct TextInput: ~Copyable {
   }
 
   package var name: String { file.name }
-  /// Bytes that will come; nil when nobody knows.
+  /// The input's size in bytes, or nil if it is unknown or changed by conversion.
   package var size: Int? { decoder == nil ? file.size : nil }
-  package var isRepeatable: Bool { file.isRepeatable }
-  /// Whether what comes may be no UTF-8, and should be.
-  package var needsChecking: Bool { decoder == nil && declared != .bytes }
+  package var isSeekable: Bool { file.isSeekable }
+  /// Whether the input is expected to be UTF-8 but is passed through unvalidated.
+  package var needsUTF8Validation: Bool { decoder == nil && declared != .bytes }
 
-  /// Goes back to the start. Only of an input that `isRepeatable`.
+  /// Seeks back to the start. Throws unless `isSeekable`.
   package mutating func rewind() throws(CommandFailure) {
     try file.rewind()
     decoder = nil
-    isBegun = false
+    hasStarted = false
   }
 
   /// The next chunk; empty at the end.
@@ -44,15 +44,15 @@ package struct TextInput: ~Copyable {
     while true {
       var chunk = try file.read()
       let isEnd = chunk.isEmpty
-      if !isBegun {
-        isBegun = true
-        try begin(&chunk)
+      if !hasStarted {
+        hasStarted = true
+        try detectEncoding(&chunk)
       }
       guard let decoder else {
         guard chunk.isEmpty, !isEnd else { return chunk }
         continue
       }
-      do throws(TextDecoder.InvalidByte) {
+      do throws(TextDecoder.InvalidByteError) {
         let text = try decoder.decode(chunk)
         if isEnd { try decoder.finish() }
         if isEnd || !text.isEmpty { return text }
@@ -63,7 +63,7 @@ package struct TextInput: ~Copyable {
     }
   }
 
-  /// Everything, if that is at most `limit` bytes.
+  /// Reads the rest of the input. Throws if it exceeds `limit` bytes.
   package mutating func readAll(limit: Int) throws(CommandFailure) -> Bytes {
     var bytes: [UInt8] = []
     while true {
@@ -76,19 +76,19 @@ package struct TextInput: ~Copyable {
     }
   }
 
-  /// Takes the mark off the file's start, and finds out how the rest is stored.
-  private mutating func begin(_ start: inout [UInt8]) throws(CommandFailure) {
+  /// Determines the encoding and strips the byte-order mark from `start`.
+  private mutating func detectEncoding(_ start: inout [UInt8]) throws(CommandFailure) {
     guard declared != .bytes else { return }
-    while TextEncoding.mayBecomeMark(start) {
+    while TextEncoding.isPartialBOM(start) {
       let more = try file.read()
       if more.isEmpty { break }
       start += more
     }
     encoding = declared ?? .utf8
-    if let mark = TextEncoding.marked(start) {
+    if let mark = TextEncoding.detectBOM(start) {
       start.removeFirst(mark.length)
       encoding = mark.encoding
-    } else if declared == nil, let likely = TextEncoding.unmarked(start) {
+    } else if declared == nil, let likely = TextEncoding.guessUTF16(start) {
       throw CommandFailure(
         "\(name) looks like \(likely.name) without a byte-order mark: convert it with iconv "
           + "-f \(likely.name) -t UTF-8, or run load with --encoding \(likely.name)"

@@ -7,14 +7,14 @@ internal import Glibc
 internal import KeyValueClient
 package import RaftTypes
 
-/// Replaces the cluster's CA, from a member's machine. Every step may be repeated.
+/// Rotates the cluster's CA from a member's machine. Every step is idempotent.
 ///
-/// A planned rotation goes through all members three times: they trust the new CA, they sign with
-/// it, and they stop trusting the old one. Each pass ends before the next begins, so any two nodes
-/// can always connect.
+/// A planned rotation makes three passes over all members: trust the new CA, sign with it, and stop
+/// trusting the old one. Each pass ends before the next begins, so any two nodes can always
+/// connect.
 package struct CARotation {
   private let directory: String
-  private let own: LocalNode
+  private let localNode: LocalNode
   private let monitor: any ProgressMonitor
   private let dialer: Dialer
   private static let timeout: Duration = .seconds(10)
@@ -25,79 +25,82 @@ package struct CARotation {
   {
     self.directory = try Paths.absolute(directory)
     self.dialer = dialer
-    own = try LocalNode.withAuthority(in: directory)
+    localNode = try LocalNode.withCA(in: directory)
     self.monitor = monitor
   }
 
-  package var folder: CertificateFolder { own.folder }
+  package var certificateDirectory: CertificateDirectory { localNode.certificateDirectory }
 
   /// The CA that this machine's node signs with.
-  package func current() throws -> Authority {
-    guard let authority = try folder.authority() else {
+  package func current() throws -> CertificateAuthority {
+    guard let ca = try certificateDirectory.ca() else {
       throw CommandFailure(
-        "CA private key not found in \(folder.path); run this command on another member")
+        "CA private key not found in \(certificateDirectory.path); run this command on another member"
+      )
     }
-    return authority
+    return ca
   }
 
-  // MARK: Planned
+  // MARK: Planned rotation
 
   /// Makes every member trust a new CA beside the current one.
   /// - Parameter abandoning: replaces a rotation that was begun on another member.
-  package func begin(abandoning: Bool) async throws -> TrustedAuthority {
-    let pending = try folder.rotation()
+  package func begin(abandoning: Bool) async throws -> CACertificate {
+    let pending = try certificateDirectory.rotation()
     guard pending?.isCompromised != true else {
       throw CommandFailure(
         "replacement of a compromised CA is in progress; to complete it, run kvctl ca rotate "
           + "--finish")
     }
-    let own = try [current(), pending?.next].compactMap { $0.map(TrustedAuthority.init) }
-    guard try abandoning || folder.trustedAuthorities().allSatisfy(own.contains) else {
+    let own = try [current(), pending?.next].compactMap { $0.map(CACertificate.init) }
+    guard try abandoning || certificateDirectory.trustedCAs().allSatisfy(own.contains) else {
       throw CommandFailure(
         "a CA rotation was started on another member (kvctl ca show reports it on that "
           + "member); run kvctl ca rotate --finish there, or repeat with --yes to abandon it; "
           + "nothing was changed")
     }
-    let next = try pending?.next ?? .made()
-    try folder.record(.init(next: next, isCompromised: false))
-    try await update(members(), trusting: both(next))
-    return TrustedAuthority(next)
+    let next = try pending?.next ?? .generate()
+    try certificateDirectory.record(.init(next: next, isCompromised: false))
+    try await update(members(), trusting: oldAndNewCAs(next))
+    return CACertificate(next)
   }
 
   /// Makes every member use only the CA that `begin` has made.
-  package func finish(_ next: Authority) async throws {
-    guard try folder.trustedAuthorities().contains(TrustedAuthority(next)) else {
-      try folder.record(nil)
+  package func finish(_ next: CertificateAuthority) async throws {
+    guard try certificateDirectory.trustedCAs().contains(CACertificate(next)) else {
+      try certificateDirectory.record(nil)
       throw CommandFailure(
         "the CA rotation started on this machine was interrupted or abandoned, so clients do "
           + "not have the new CA; start again with kvctl ca rotate; nothing was changed")
     }
     // This node goes last: until all have switched, it can sign with a CA that all trust.
-    let members = try await members().sorted { $0.id.number != own.id && $1.id.number == own.id }
-    if try TrustedAuthority(current()) != TrustedAuthority(next) {
-      // Members that have joined since have only the old CA.
-      try await update(members, trusting: both(next))
-      try await update(members, trusting: both(next).reversed(), signingWith: next)
+    let members = try await members().sorted {
+      $0.id.number != localNode.id && $1.id.number == localNode.id
     }
-    try await update(members, trusting: [TrustedAuthority(next)])
-    try folder.record(nil)
+    if try CACertificate(current()) != CACertificate(next) {
+      // Members that have joined since have only the old CA.
+      try await update(members, trusting: oldAndNewCAs(next))
+      try await update(members, trusting: oldAndNewCAs(next).reversed(), signingWith: next)
+    }
+    try await update(members, trusting: [CACertificate(next)])
+    try certificateDirectory.record(nil)
   }
 
-  private func both(_ next: Authority) throws -> [TrustedAuthority] {
-    let (old, new) = (try TrustedAuthority(current()), TrustedAuthority(next))
-    return try old == new ? folder.trustedAuthorities() : [old, new]
+  private func oldAndNewCAs(_ next: CertificateAuthority) throws -> [CACertificate] {
+    let (old, new) = (try CACertificate(current()), CACertificate(next))
+    return try old == new ? certificateDirectory.trustedCAs() : [old, new]
   }
 
-  private func members() async throws -> [MembershipAnswer.Member] {
-    try await own.administrator(within: Self.timeout, dialer: dialer).members().members
+  private func members() async throws -> [MembershipResponse.Member] {
+    try await localNode.adminClient(within: Self.timeout, dialer: dialer).members().members
   }
 
   private func update(
-    _ members: [MembershipAnswer.Member], trusting trusted: [TrustedAuthority],
-    signingWith next: Authority? = nil
+    _ members: [MembershipResponse.Member], trusting trusted: [CACertificate],
+    signingWith next: CertificateAuthority? = nil
   ) async throws {
-    dialer.encrypt(try ClientCertificates(of: folder, at: Date()))
-    let step = try AuthorityUpdate(trusting: trusted, signingWith: next, by: current())
+    dialer.encrypt(try ClientCertificates(of: certificateDirectory, at: Date()))
+    let step = try CAUpdate(trusting: trusted, signingWith: next, by: current())
     for member in members {
       guard let endpoint = Endpoint(member.clientAddress) else { continue }
       do throws(ClientError) {
@@ -113,53 +116,56 @@ package struct CARotation {
     }
   }
 
-  // MARK: Compromised
+  // MARK: Compromised CA
 
   /// Replaces the CA of this machine's nodes with a new one. Nothing is sent to any member.
   /// - Returns: a token for each other member, with which it fetches the new CA.
   package func beginCompromised() async throws -> [(node: NodeID, token: JoinToken)] {
     let members = try await members()
     let local = try LocalNode.all(in: directory).map(\.id)
-    guard let place = members.first(where: { $0.id.number == own.id })?.clientAddress else {
+    guard let address = members.first(where: { $0.id.number == localNode.id })?.clientAddress else {
       throw CommandFailure(
         """
-        node \(own.id) is not a member of its cluster; run this command on a current member \
+        node \(localNode.id) is not a member of its cluster; run this command on a current member \
         (see kvctl member ls)
         """
       )
     }
-    let pending = try folder.rotation()
-    let next = try (pending?.isCompromised == true ? pending?.next : nil) ?? .made()
-    try folder.record(.init(next: next, isCompromised: true))
+    let pending = try certificateDirectory.rotation()
+    let next = try (pending?.isCompromised == true ? pending?.next : nil) ?? .generate()
+    try certificateDirectory.record(.init(next: next, isCompromised: true))
     try await install(next)
     return try members.filter { !local.contains($0.id.number) }.map {
-      ($0.id, try folder.makeToken(for: $0.id.number, at: place, Date()))
+      ($0.id, try certificateDirectory.makeToken(for: $0.id.number, at: address, Date()))
     }
   }
 
-  /// The same on a further machine. The token names the new CA, so the old one verifies nothing.
-  package func follow(_ token: JoinToken) async throws {
+  /// Installs the replacement for a compromised CA on another member's machine. The token pins the
+  /// new CA, so the old one is not trusted for this.
+  package func adoptReplacement(_ token: JoinToken) async throws {
     let isRepeated = try current().fingerprint == token.fingerprint
-    try await install(isRepeated ? current() : Enrollment.redeem(token, dialer: dialer).authority)
+    try await install(isRepeated ? current() : NodeEnrollment.redeem(token, dialer: dialer).ca)
     // The key of a planned rotation may have been stolen as well.
-    if try folder.rotation()?.isCompromised == false { try folder.record(nil) }
+    if try certificateDirectory.rotation()?.isCompromised == false {
+      try certificateDirectory.record(nil)
+    }
   }
 
   /// The nodes are restarted, because their open connections may be an attacker's.
-  private func install(_ authority: Authority) async throws {
+  private func install(_ ca: CertificateAuthority) async throws {
     let nodes = try LocalNode.all(in: directory)
-    let isManaged = own.isInstalled && ServiceManager.isPresent
+    let isManaged = localNode.isInstalled && ServiceManager.isPresent
     if isManaged { try await ServiceManager.stop() }
     for node in nodes {
       guard let process = try NodeProcess.running(on: node.data) else { continue }
       try process.signal(SIGTERM)
       let end = ContinuousClock.now + ClusterShutdown.timeout
-      while !process.hasEnded {
+      while !process.hasExited {
         if .now > end { try process.signal(SIGKILL) }
         try await Task.sleep(for: .milliseconds(50))
       }
     }
-    for node in nodes { try node.folder.replace(with: authority) }
+    for node in nodes { try node.certificateDirectory.replace(with: ca) }
     guard !isManaged else { return try await ServiceManager.start(restarting: false) }
     monitor.warn("the nodes in \(directory) were stopped: start them again")
   }
@@ -167,8 +173,8 @@ package struct CARotation {
   /// Gives root a new password and invalidates every login token.
   /// - Returns: the file with the password; nil if the cluster has no user root.
   package func finishCompromised() async throws -> String? {
-    // At the limit of users, revoking takes ten large log entries.
-    let cluster = try own.administrator(within: Self.timeout * 6, dialer: dialer)
+    // With the maximum number of users, revoking tokens takes ten large log entries.
+    let cluster = try localNode.adminClient(within: Self.timeout * 6, dialer: dialer)
     let users = try await cluster.users()
     var file: String?
     if users.contains(where: { $0.name == "root" }) {
@@ -181,11 +187,12 @@ package struct CARotation {
       let isOld = error.cause == .unknownRoute
       throw CommandFailure(
         "cannot invalidate the login tokens: "
-          + (isOld ? "node \(own.id) runs an older version of Quoin; upgrade it" : error.message)
+          + (isOld
+            ? "node \(localNode.id) runs an older version of Quoin; upgrade it" : error.message)
           + "; then run kvctl ca rotate --finish again", status: CommandFailure.Status(error),
         cause: error.cause)
     }
-    try folder.record(nil)
+    try certificateDirectory.record(nil)
     return file
   }
 }

@@ -4,16 +4,16 @@ internal import Glibc
 package import KeyValueClient
 internal import PosixStorage
 
-/// A cluster that `kvctl login` has saved under a name: its endpoints, and whom to trust there.
+/// A named cluster saved by `kvctl login`: its endpoints and trusted CA.
 package struct ClusterContext: Sendable {
-  /// Who signs the certificates of the nodes.
+  /// The CA against which node certificates are verified.
   package enum Trust: Equatable, Sendable {
-    /// A CA that this machine trusts; or nobody, for plaintext endpoints.
+    /// The system trust store. Also used for plaintext endpoints.
     case system
     /// The cluster's own CA, in PEM.
     case cluster(String)
     /// The CAs of a file that the user has named, in PEM.
-    case given(String)
+    case custom(String)
   }
 
   package let name: String
@@ -28,17 +28,19 @@ package struct ClusterContext: Sendable {
   /// Reads a saved context.
   package init(named name: String) throws(CommandFailure) {
     try Self.check(name)
-    let folder = (Self.parent ?? "") + "/" + name
-    let endpoints = (UserDirectory.read(folder + "/endpoints") ?? "").split(separator: "\n")
-      .compactMap { Endpoint($0) }
+    let directory = (Self.parent ?? "") + "/" + name
+    let endpoints = (UserConfigDirectory.read(directory + "/endpoints") ?? "").split(
+      separator: "\n"
+    )
+    .compactMap { Endpoint($0) }
     guard !endpoints.isEmpty else {
       throw CommandFailure(
         "context \(name) not found; list contexts with kvctl context ls, or create one with "
           + "kvctl login URL", status: .usage)
     }
     let trust =
-      UserDirectory.read(folder + "/cluster-ca.pem").map(Trust.cluster)
-      ?? UserDirectory.read(folder + "/ca.pem").map(Trust.given)
+      UserConfigDirectory.read(directory + "/cluster-ca.pem").map(Trust.cluster)
+      ?? UserConfigDirectory.read(directory + "/ca.pem").map(Trust.custom)
     try self.init(name: name, endpoints: endpoints, trust: trust ?? .system)
   }
 
@@ -50,46 +52,47 @@ package struct ClusterContext: Sendable {
     }
   }
 
-  private static var parent: String? { UserDirectory.path.map { $0 + "/contexts" } }
-  private static var currentFile: String? { UserDirectory.path.map { $0 + "/context" } }
+  private static var parent: String? { UserConfigDirectory.path.map { $0 + "/contexts" } }
+  private static var currentFile: String? { UserConfigDirectory.path.map { $0 + "/context" } }
 
   package static var names: [String] {
     (parent.flatMap { try? PosixFileSystem(root: $0, access: .readOnly).list("") } ?? []).sorted()
   }
 
-  /// The context that commands use unless they are told otherwise.
+  /// The name of the context that commands use by default.
   package static var current: String? {
-    currentFile.flatMap(UserDirectory.read)?.split(separator: "\n").first.map(String.init)
+    currentFile.flatMap(UserConfigDirectory.read)?.split(separator: "\n").first.map(String.init)
   }
 
-  /// With nil, commands use this machine's cluster again.
+  /// Sets the current context. With nil, commands use this machine's cluster.
   package static func use(_ name: String?) throws(CommandFailure) {
-    try UserDirectory.write(name.map { $0 + "\n" } ?? "", to: UserDirectory.make() + "/context")
+    try UserConfigDirectory.write(
+      name.map { $0 + "\n" } ?? "", to: UserConfigDirectory.make() + "/context")
   }
 
-  /// The endpoints as they are typed.
+  /// The endpoints as URLs.
   package var urls: [String] { endpoints.map { ($0.isSecure ? "https://" : "http://") + "\($0)" } }
 
-  /// Saves it, and makes it the current one.
+  /// Saves the context and makes it the current one.
   package func save() throws(CommandFailure) {
-    let folder = try UserDirectory.make("contexts", name)
-    for file in ["endpoints", "cluster-ca.pem", "ca.pem"] { unlink("\(folder)/\(file)") }
+    let directory = try UserConfigDirectory.make("contexts", name)
+    for file in ["endpoints", "cluster-ca.pem", "ca.pem"] { unlink("\(directory)/\(file)") }
     switch trust {
     case .system: break
-    case .cluster(let text): try UserDirectory.write(text, to: folder + "/cluster-ca.pem")
-    case .given(let text): try UserDirectory.write(text, to: folder + "/ca.pem")
+    case .cluster(let text): try UserConfigDirectory.write(text, to: directory + "/cluster-ca.pem")
+    case .custom(let text): try UserConfigDirectory.write(text, to: directory + "/ca.pem")
     }
-    try UserDirectory.write(urls.map { $0 + "\n" }.joined(), to: folder + "/endpoints")
+    try UserConfigDirectory.write(urls.map { $0 + "\n" }.joined(), to: directory + "/endpoints")
     try Self.use(name)
   }
 
-  /// Deletes it, and its login token.
+  /// Deletes the context and its login token.
   package func remove() throws(CommandFailure) {
-    try LoginFile.keep(nil, for: endpoints)
+    try LoginFile.save(nil, for: endpoints)
     if Self.current == name { try Self.use(nil) }
-    let folder = (Self.parent ?? "") + "/" + name
-    for file in ["endpoints", "cluster-ca.pem", "ca.pem"] { unlink("\(folder)/\(file)") }
-    rmdir(folder)
+    let directory = (Self.parent ?? "") + "/" + name
+    for file in ["endpoints", "cluster-ca.pem", "ca.pem"] { unlink("\(directory)/\(file)") }
+    rmdir(directory)
   }
 
   /// Makes `dialer` verify nodes as the context says.
@@ -99,23 +102,23 @@ package struct ClusterContext: Sendable {
     switch trust {
     case .system: break
     case .cluster(let text): base = ClientEncryption(clusterCA: text)
-    case .given(let text): base.authority = text
+    case .custom(let text): base.authority = text
     }
     dialer.encrypt(
-      try ClientCertificates(authority: nil, certificate: certificate, key: key, beside: base))
+      try ClientCertificates(ca: nil, certificate: certificate, key: key, defaults: base))
   }
 }
 
 extension ClusterContext.Trust {
-  /// Finds out who signs the certificate of the node at `endpoint`.
+  /// Determines which CA signed the certificate of the node at `endpoint`.
   ///
   /// - Parameter confirm: throws unless the user trusts a CA with this fingerprint.
   package init(
     at endpoint: Endpoint, fingerprint: String?, confirm: (String) throws -> Void
   ) async throws {
-    let shown = try await ShownCertificates.ask(
-      endpoint, serverName: Authority.clusterName, within: .seconds(5))
-    let offered = shown.dropFirst().compactMap(TrustedAuthority.init(der:))
+    let presented = try await ServerCertificateFetcher.fetch(
+      endpoint, serverName: CertificateAuthority.clusterName, within: .seconds(5))
+    let offered = presented.dropFirst().compactMap(CACertificate.init(der:))
     if let fingerprint {
       let wanted = fingerprint.lowercased().filter { $0 != ":" }
       guard let found = try offered.first(where: { try $0.fingerprint == wanted }) else {
@@ -142,9 +145,10 @@ extension ClusterContext.Trust {
 }
 
 extension ClientEncryption {
-  /// Trusts the nodes of the cluster with this CA, whatever they show to other clients.
+  /// Trusts the cluster's own CA, and uses SNI to request the certificate signed by it, even if
+  /// nodes present a different one to other clients.
   init(clusterCA: String) {
     self.init(authority: clusterCA)
-    serverName = Authority.clusterName
+    serverName = CertificateAuthority.clusterName
   }
 }

@@ -14,20 +14,21 @@ internal import Synchronization
 /// A command creates one dialer and passes it to every step. It is a class because certificates and
 /// credentials that one step selects must reach later steps, and clients that already exist.
 package final class Dialer: Sendable {
-  /// Nil: connections are plain.
+  /// Nil if connections are plaintext.
   private let encryption = Mutex<ClientCertificates?>(nil)
   package let credentials = DefaultCredentials()
 
   package init() {}
 
-  /// Whether connections are encrypted.
   package var isEncrypted: Bool { encryption.withLock { $0 != nil } }
 
-  /// Encrypts from now on.
-  package func encrypt(_ chosen: ClientCertificates) { encryption.withLock { $0 = chosen } }
+  /// Enables TLS for all later connections.
+  package func encrypt(_ certificates: ClientCertificates) {
+    encryption.withLock { $0 = certificates }
+  }
 
-  /// What a benchmark needs, which has its own connections.
-  package var transport: Encryption { Encryption(following: { self.settings }) }
+  /// For the benchmark, which opens its own connections.
+  package var transport: TLSConnector { TLSConnector(following: { self.settings }) }
 
   var settings: ClientEncryption {
     encryption.withLock { $0 }?.current() ?? ClientEncryption()
@@ -51,21 +52,21 @@ package final class Dialer: Sendable {
     }
   }
 
-  /// Encrypts as the files say; does nothing without any.
+  /// Enables TLS with the given PEM files. Does nothing if all are nil.
   package func encrypt(
-    authority: String?, certificate: String?, key: String?
+    ca: String?, certificate: String?, key: String?
   ) throws(CommandFailure) {
-    guard authority != nil || certificate != nil || key != nil else { return }
-    encrypt(try ClientCertificates(authority: authority, certificate: certificate, key: key))
+    guard ca != nil || certificate != nil || key != nil else { return }
+    encrypt(try ClientCertificates(ca: ca, certificate: certificate, key: key))
   }
 
-  /// Encrypts as a node on this machine does, if one of these endpoints is its own: whoever may
-  /// read its directory needs to say nothing.
+  /// Uses a local node's certificates if one of the endpoints belongs to it, so that a user who can
+  /// read its data directory needs no options.
   package func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
     guard !isEncrypted else { return }
     let inodes = endpoints.flatMap { Self.sockets(sockets, at: $0) }.map(\.inode)
     guard !inodes.isEmpty, let data = PortOwner.kvnode(of: inodes) else { return }
-    encrypt(asNodeIn: data)
+    encrypt(asRunningNodeIn: data)
   }
 
   /// The sockets that a connection to `endpoint` reaches.
@@ -84,21 +85,21 @@ package final class Dialer: Sendable {
     }
   }
 
-  /// The same for the node whose data is there, and which runs.
-  package func encrypt(asNodeIn data: String) {
-    let folder = CertificateFolder(in: data)
-    guard !isEncrypted, let modes = try? folder.applied().modes, modes.clients != .off,
-      let found = try? ClientCertificates(of: folder, at: Date())
+  /// Uses the certificates of a running node, if it serves clients over TLS.
+  package func encrypt(asRunningNodeIn data: String) {
+    let directory = CertificateDirectory(in: data)
+    guard !isEncrypted, let modes = try? directory.appliedModes().modes, modes.clients != .off,
+      let found = try? ClientCertificates(of: directory, at: Date())
     else { return }
     encrypt(found)
   }
 
-  /// The same for a node that is about to start.
-  package func encrypt(asNodeWillIn data: String) throws(CommandFailure) {
-    let folder = CertificateFolder(in: data)
+  /// Uses the certificates of a node that is about to start, if it is configured for TLS.
+  package func encrypt(asStartingNodeIn data: String) throws(CommandFailure) {
+    let directory = CertificateDirectory(in: data)
     do {
-      guard !isEncrypted, try folder.wanted().clients != .off else { return }
-      encrypt(try ClientCertificates(of: folder, at: Date()))
+      guard !isEncrypted, try directory.desiredModes().clients != .off else { return }
+      encrypt(try ClientCertificates(of: directory, at: Date()))
     } catch {
       throw CommandFailure("\(error)")
     }

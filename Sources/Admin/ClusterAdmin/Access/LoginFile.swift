@@ -1,24 +1,24 @@
 package import AdminSupport
 package import KeyValueClient
 
-/// Where `kvctl login` keeps tokens: a line for each cluster, readable by its owner alone.
+/// The file in which `kvctl login` stores tokens: one line per cluster, readable only by its owner.
 package enum LoginFile {
-  static var path: String? { UserDirectory.path.map { $0 + "/login" } }
+  static var path: String? { UserConfigDirectory.path.map { $0 + "/login" } }
 
   private static func name(_ endpoints: [Endpoint]) -> String {
     endpoints.map { ($0.isSecure ? "https://" : "") + $0.description }.joined(separator: ",")
   }
 
   private static func lines() -> [(cluster: String, token: String)] {
-    (path.flatMap(UserDirectory.read) ?? "").split(separator: "\n").compactMap { line in
+    (path.flatMap(UserConfigDirectory.read) ?? "").split(separator: "\n").compactMap { line in
       let parts = line.split(separator: " ")
       return parts.count == 2 ? (String(parts[0]), String(parts[1])) : nil
     }
   }
 
-  /// Whether a token stored under a name may be sent to all of these. One that was obtained over
-  /// TLS is never sent in the clear.
-  static func isGood(_ cluster: String, at endpoints: [Endpoint]) -> Bool {
+  /// Whether the token stored for `cluster` may be sent to all `endpoints`. A token obtained over
+  /// TLS is never sent in plaintext.
+  static func isUsable(_ cluster: String, at endpoints: [Endpoint]) -> Bool {
     let known = cluster.split(separator: ",").compactMap { Endpoint($0) }
     return endpoints.allSatisfy { endpoint in
       known.contains {
@@ -29,11 +29,11 @@ package enum LoginFile {
 
   /// The token that is kept for the cluster at these endpoints.
   package static func token(for endpoints: [Endpoint]) -> String? {
-    lines().last { isGood($0.cluster, at: endpoints) }?.token
+    lines().last { isUsable($0.cluster, at: endpoints) }?.token
   }
 
-  /// - Parameter token: nil: none any more.
-  package static func keep(_ token: String?, for endpoints: [Endpoint]) throws(CommandFailure) {
+  /// Stores the token for these endpoints, or removes it if `token` is nil.
+  package static func save(_ token: String?, for endpoints: [Endpoint]) throws(CommandFailure) {
     guard let path else {
       throw CommandFailure(
         "HOME is not set: cannot save the login token; set HOME and repeat the command")
@@ -42,11 +42,11 @@ package enum LoginFile {
     // Logging out removes a token whether or not it was obtained over TLS.
     let secured = endpoints.compactMap { Endpoint("https://\($0)") }
     var kept = lines().filter {
-      token == nil ? !isGood($0.cluster, at: secured) : $0.cluster != name
+      token == nil ? !isUsable($0.cluster, at: secured) : $0.cluster != name
     }
     if let token { kept.append((name, token)) }
     let text = kept.map { "\($0.cluster) \($0.token)\n" }.joined()
-    try UserDirectory.make()
-    try UserDirectory.write(text, to: path)
+    try UserConfigDirectory.make()
+    try UserConfigDirectory.write(text, to: path)
   }
 }

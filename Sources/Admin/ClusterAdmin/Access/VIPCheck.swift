@@ -79,7 +79,8 @@ package struct VIPCheck {
     return endpoints.filter { !rejected.contains($0) }
   }
 
-  /// For a node that does not respond, or listens for clients on another port.
+  /// Reads the local node's cluster ID from disk, for a node that does not respond or listens for
+  /// clients on another port.
   private func clusterOnDisk(listeningAt vip: Endpoint) -> ClusterID? {
     let own = nodes.isEmpty ? [vip] : nodes
     let inodes = sockets.filter { socket in own.contains { socket.serves($0) } }.map(\.inode)

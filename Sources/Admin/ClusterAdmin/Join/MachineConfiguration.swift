@@ -5,12 +5,12 @@ internal import LinuxNetwork
 internal import NetworkTypes
 internal import NodeConfig
 
-/// The node.yaml of a machine that is being set up. Settings and comments that it has are kept.
+/// The node.yaml of a machine that is being set up. Existing settings and comments are preserved.
 struct MachineConfiguration {
   typealias Values = [(key: ConfigurationKey, value: String)]
 
   let path: String
-  /// As it was found; nil if there was none.
+  /// The file's contents before setup, or nil if it did not exist.
   let original: ConfigurationFile?
   private let base: ConfigurationFile
 
@@ -53,9 +53,10 @@ struct MachineConfiguration {
     if original == nil { chmod(path, 0o644) }
   }
 
-  /// The settings for a VIP on the interface that is in its subnet; none for "none".
-  /// - Parameter text: addresses with commas between them, each with a prefix length or without.
-  static func virtualAddress(_ text: String, beside host: String) throws(CommandFailure) -> Values {
+  /// Returns the settings for a VIP on the interface in its subnet. Empty if `text` is "none".
+  /// - Parameter text: comma-separated addresses, each with an optional prefix length.
+  static func virtualAddress(_ text: String, forHost host: String) throws(CommandFailure) -> Values
+  {
     guard text != "none" else { return [] }
     let addresses = text.split(separator: ",").map { word in
       IPAddress(String(word.prefix { $0 != "/" }.filter { $0 != " " }))
@@ -78,7 +79,7 @@ struct MachineConfiguration {
 
   /// The `addresses` settings for a list of networks. Without one, a new installation allows its
   /// own subnet, and programs from a directory that only root can fill.
-  func serviceNetworks(_ text: String?, beside host: String) throws(CommandFailure) -> Values {
+  func serviceNetworks(_ text: String?, forHost host: String) throws(CommandFailure) -> Values {
     let programs: Values =
       base[.addressesPrograms] == nil ? [(.addressesPrograms, "/etc/quoin/programs")] : []
     guard let text else {
@@ -97,11 +98,11 @@ struct MachineConfiguration {
     return [(.addressesNetworks, text)] + programs
   }
 
-  /// What this machine takes over from a member. Its own `vip` and `backup` sections take
-  /// precedence.
+  /// The settings that this machine inherits from a member. Its own `vip` and `backup` sections
+  /// take precedence.
   /// - Parameter needsVIP: false for a machine that has been given one, or that never leads.
   func inherited(
-    from shared: [String: String], beside host: String, needsVIP: Bool
+    from shared: [String: String], forHost host: String, needsVIP: Bool
   ) throws(CommandFailure) -> Values {
     var skipped = ["vip", "backup"].filter(base.hasSection)
     let address = shared[ConfigurationKey.vipAddress.rawValue]
@@ -119,6 +120,6 @@ struct MachineConfiguration {
     }
     guard mode == "interface" else { return values }
     values.removeAll { [.vipMode, .vipAddress].contains($0.key) }
-    return try Self.virtualAddress(address, beside: host) + values
+    return try Self.virtualAddress(address, forHost: host) + values
   }
 }

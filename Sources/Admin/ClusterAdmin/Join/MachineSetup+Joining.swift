@@ -10,10 +10,10 @@ internal import NodeConfig
 package import RaftTypes
 
 extension MachineSetup {
-  /// What a join has made of this machine.
-  package struct Joined {
+  /// This machine's node ID and member status after a join.
+  package struct JoinResult {
     package let node: NodeID
-    package let standing: Standing
+    package let status: MemberStatus
     /// Members that do not respond.
     package let unreachable: [NodeID]
     package let voters: Int
@@ -21,22 +21,25 @@ extension MachineSetup {
 
   /// Joins a cluster with TLS. The token is needed only once: its certificates stay when a later
   /// step fails.
-  package func join(with token: JoinToken, as aim: MemberAim) async throws -> Joined {
-    guard let issuer = Endpoint(token.place) else {
+  package func join(with token: JoinToken, as targetRole: MemberTargetRole) async throws
+    -> JoinResult
+  {
+    guard let issuer = Endpoint(token.endpoint) else {
       throw CommandFailure(
         "the join token is incomplete; copy and paste the entire token", status: .usage)
     }
     if let existing {
-      guard try existing.folder.authority()?.fingerprint == token.fingerprint else {
+      guard try existing.certificateDirectory.ca()?.fingerprint == token.fingerprint else {
         throw CommandFailure(
           "\(existing.data) contains data from a cluster with a different CA; add --reset to "
             + "move it aside; the token was not used")
       }
-      try dialer.encrypt(asNodeWillIn: existing.data)
-      return try await join(existing.id, through: dialer.client(issuer, within: timeout), as: aim)
+      try dialer.encrypt(asStartingNodeIn: existing.data)
+      return try await join(
+        existing.id, through: dialer.client(issuer, within: timeout), as: targetRole)
     }
     try prepare(directory)
-    let enrollment = try await Enrollment.redeem(token, orReuse: directory, dialer: dialer)
+    let enrollment = try await NodeEnrollment.redeem(token, orReuse: directory, dialer: dialer)
     try store(enrollment, as: enrollment.node)
     let cluster = dialer.client(issuer, within: timeout)
     let id = try await ownID(in: cluster.members()) ?? enrollment.node
@@ -44,16 +47,16 @@ extension MachineSetup {
     transaction.note =
       transaction.note
       ?? "\(directory)/n\(id) keeps the certificates, so the command can be repeated"
-    return try await join(id, through: cluster, as: aim)
+    return try await join(id, through: cluster, as: targetRole)
   }
 
   /// Joins a cluster without TLS, or configures a node again that has its data and certificates.
   package func join(
-    through member: () throws -> KeyValueClient, as aim: MemberAim
-  ) async throws -> Joined {
-    if let existing { try dialer.encrypt(asNodeWillIn: existing.data) }
+    through member: () throws -> KeyValueClient, as targetRole: MemberTargetRole
+  ) async throws -> JoinResult {
+    if let existing { try dialer.encrypt(asStartingNodeIn: existing.data) }
     let cluster = try member()
-    let membership: MembershipAnswer
+    let membership: MembershipResponse
     do throws(ClientError) { membership = try await cluster.members() } catch {
       guard error.cause == .tlsRequired else { throw error }
       throw CommandFailure(
@@ -61,14 +64,15 @@ extension MachineSetup {
         status: .usage)
     }
     let next = (membership.members.map(\.id.number).max() ?? 0) + 1
-    return try await join(existing?.id ?? ownID(in: membership) ?? next, through: cluster, as: aim)
+    return try await join(
+      existing?.id ?? ownID(in: membership) ?? next, through: cluster, as: targetRole)
   }
 
   /// Stops the node and moves its data aside, unless it is a member of the cluster at `member`.
   package func reset(toJoin member: Endpoint, with token: JoinToken?) async throws {
     guard let existing else { return }
-    if try token == nil || existing.folder.authority()?.fingerprint == token?.fingerprint {
-      try dialer.encrypt(asNodeWillIn: existing.data)
+    if try token == nil || existing.certificateDirectory.ca()?.fingerprint == token?.fingerprint {
+      try dialer.encrypt(asStartingNodeIn: existing.data)
       let client = dialer.client(member, within: timeout)
       let status = try await statusWithLeader(of: client)
       let isMember = status.nodes.contains {
@@ -93,11 +97,11 @@ extension MachineSetup {
           + "move the other nodes' directories away, or choose another --data; nothing was changed"
           + (token == nil ? "" : ", and the token was not used"))
     }
-    if !ServiceManager.isPresent { try StoppedNodes.checkIsIdle(existing.data) }
-    // First, so that a token that is used up changes nothing.
-    var enrollment: Enrollment?
+    if !ServiceManager.isPresent { try OfflineNodeOperations.checkIsIdle(existing.data) }
+    // Redeem the token first, so that an already used one fails before anything changes.
+    var enrollment: NodeEnrollment?
     if let token {
-      enrollment = try await Enrollment.redeem(token, dialer: dialer)
+      enrollment = try await NodeEnrollment.redeem(token, dialer: dialer)
       transaction.note = "the token is used up: create another with kvctl member token"
     }
     if ServiceManager.isPresent {
@@ -108,14 +112,14 @@ extension MachineSetup {
     if let enrollment { try store(enrollment, as: enrollment.node) }
   }
 
-  /// False also if the node cannot say, as an earlier release cannot: the data then stays.
+  /// Also false if the node cannot report epochs, as in earlier releases. The data is then kept.
   private static func isDismissed(_ epoch: ClusterID, by client: KeyValueClient) async -> Bool {
     let report = try? await client.epochReport()
     return report?.epochs.contains(EpochReport.Epoch(epoch, .dismissed)) == true
   }
 
   private func moveAside(_ existing: LocalNode) throws(CommandFailure) {
-    let lock = try StoppedNodes.lock(existing.data)
+    let lock = try OfflineNodeOperations.lock(existing.data)
     defer { withExtendedLifetime(lock) {} }
     let before = try LocalCluster.dataDirectories(directory).filter { $0 != existing.data }
     let aside = "\(directory)/\(ClusterCreation.asidePrefix)n\(existing.id)-\(time(nil))"
@@ -150,7 +154,7 @@ extension MachineSetup {
   private var timeout: Duration { .seconds(10) }
 
   /// A member with this machine's address is this machine, or the one that it replaces.
-  private func ownID(in membership: MembershipAnswer) -> UInt64? {
+  private func ownID(in membership: MembershipResponse) -> UInt64? {
     membership.members.first { $0.peerAddress == "\(peer)" }?.id.number
   }
 
@@ -158,7 +162,7 @@ extension MachineSetup {
     try LocalCluster.dataDirectories(directory).first { try $0 != own && LocalCluster.hasData($0) }
   }
 
-  private func store(_ enrollment: Enrollment, as id: UInt64) throws {
+  private func store(_ enrollment: NodeEnrollment, as id: UInt64) throws {
     // Data may have appeared while the token was being redeemed.
     if let occupied = try directoryWithData() {
       throw CommandFailure(
@@ -166,16 +170,16 @@ extension MachineSetup {
     }
     let path = "\(directory)/n\(id)"
     try enrollment.write(for: file(id), in: path)
-    dialer.encrypt(try ClientCertificates(of: CertificateFolder(in: path), at: .now))
-    // They hold at most the certificates of earlier attempts.
+    dialer.encrypt(try ClientCertificates(of: CertificateDirectory(in: path), at: .now))
+    // The other directories contain at most the certificates of earlier attempts.
     for other in try LocalCluster.dataDirectories(directory) where other != path {
       try DirectoryRemoval.removeNode(other)
     }
   }
 
   private func join(
-    _ id: UInt64, through cluster: KeyValueClient, as aim: MemberAim
-  ) async throws -> Joined {
+    _ id: UInt64, through cluster: KeyValueClient, as targetRole: MemberTargetRole
+  ) async throws -> JoinResult {
     let node = NodeID(id)
     let status = try await statusWithLeader(of: cluster)
     let member = try await cluster.members()[node]
@@ -196,18 +200,18 @@ extension MachineSetup {
         "node \(id) is running at \(member.clientAddress): stop it first, or join with a token for "
           + "a new ID")
     }
-    let goal = try Self.goal(of: node, currently: member?.standing, aim: aim)
+    let goal = try Self.goal(of: node, currently: member?.standing, targetRole: targetRole)
     try await start(id, inherited: inherited(from: cluster, status, isVoter: goal == .voter))
-    var arrival = MemberArrival(node: node, goal: goal, monitor: monitor)
+    var waiter = MembershipChangeWaiter(node: node, goal: goal, monitor: monitor)
     do {
       // A node with data responds only once it has a leader, which may need its new address first.
       let found = existing == nil ? try await waitForResponse() : nil
       // The leader notices by itself that a member has a new disk.
-      arrival.disk = found?.disk
+      waiter.disk = found?.disk
       if member == nil { try transaction.checkIsNotInterrupted() }
       if let found, member == nil {
         try await cluster.addMember(
-          found, peerAddress: "\(peer)", clientAddress: "\(client)", as: aim)
+          found, peerAddress: "\(peer)", clientAddress: "\(client)", as: targetRole)
       } else if hasMoved == true {
         try await cluster.moveMember(node, peerAddress: "\(peer)", clientAddress: "\(client)")
       }
@@ -218,33 +222,34 @@ extension MachineSetup {
     // The member may count toward the quorum from now on, so it stays unless the leader removes it.
     transaction.isCommitted = true
     do throws(CommandFailure) {
-      try await arrival.watch(cluster, until: .now + Limits.joinTimeout)
+      try await waiter.wait(cluster, until: .now + Limits.joinTimeout)
     } catch {
-      transaction.isCommitted = (try? await cluster.members()).map(arrival.step) != .left
+      transaction.isCommitted = (try? await cluster.members()).map(waiter.state) != .removed
       throw error
     }
-    // A learner is a member as soon as that is committed, which may be before it has heard of it.
+    // A learner is a member once the change is committed, which may be before the leader has
+    // contacted it.
     let end = ContinuousClock.now + timeout
     while goal == .learner, .now < end, try await waitForResponse().hasLeader == false {
       try await Task.sleep(for: .milliseconds(100))
     }
     let latest = (try? await cluster.status()) ?? status
     let unreachable = latest.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
-    return Joined(
-      node: node, standing: goal, unreachable: unreachable,
+    return JoinResult(
+      node: node, status: goal, unreachable: unreachable,
       voters: latest.nodes.count { $0.standing == .voter })
   }
 
   /// Setup neither promotes nor demotes an existing member.
   static func goal(
-    of node: NodeID, currently standing: Standing?, aim: MemberAim
-  ) throws(CommandFailure) -> Standing {
-    guard aim != .learner || standing != .voter else {
+    of node: NodeID, currently status: MemberStatus?, targetRole: MemberTargetRole
+  ) throws(CommandFailure) -> MemberStatus {
+    guard targetRole != .learner || status != .voter else {
       throw CommandFailure(
         "node \(node.number) is already a voter: omit --learner, or first run kvctl member demote "
           + "\(node.number)")
     }
-    return aim == .learner || standing == .learner ? .learner : .voter
+    return targetRole == .learner || status == .learner ? .learner : .voter
   }
 
   /// A cluster that has just been created, or has just lost the machine that is being replaced,
@@ -278,11 +283,11 @@ extension MachineSetup {
         copied to this node; set history.keep and backup.to in node.yaml yourself
         """
       )
-      if let vip = status.vip.flatMap({ Endpoint($0.address) }), !vip.isOfThisMachine {
+      if let vip = status.vip.flatMap({ Endpoint($0.address) }), !vip.isLocal {
         shared = ["vip.mode": "interface", "vip.address": vip.host]
       }
     }
     return try configuration.inherited(
-      from: shared, beside: client.host, needsVIP: isVoter && !hasOwnVIP)
+      from: shared, forHost: client.host, needsVIP: isVoter && !hasOwnVIP)
   }
 }

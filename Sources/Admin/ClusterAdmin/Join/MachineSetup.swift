@@ -11,15 +11,16 @@ internal import SystemPackage
 /// Turns an installed package into a node: writes its configuration and data, and starts its
 /// service. It checks what it can first, records each change in a transaction, and may be repeated.
 package struct MachineSetup {
-  /// What the operator has asked for.
+  /// The options of `kvctl setup`.
   package struct Options {
     package var configuration = InstalledNode.configuration
     package var data = "/var/lib/quoin"
-    /// An IP address, or "none"; nil: as the cluster or the configuration has it.
+    /// An IP address or "none". If nil, the cluster's or the existing setting is used.
     package var vip: String?
     package var backups: String?
     package var isWitness = false
-    /// For service addresses: a list, or "none"; nil: as configured, or else this host's subnet.
+    /// The networks allowed for service addresses: a list or "none". If nil, the configured ones,
+    /// or else this host's subnet.
     package var networks: String?
     package var units: [String] = []
     package var enablesForwarding = false
@@ -28,7 +29,7 @@ package struct MachineSetup {
     package init() {}
   }
 
-  /// Holds the node's data directory, nK. Absolute.
+  /// The absolute path of the parent of the node's data directory, `n<ID>`.
   package let directory: String
   /// The node that has data here already.
   package let existing: LocalNode?
@@ -39,7 +40,7 @@ package struct MachineSetup {
   let monitor: any ProgressMonitor
   let dialer: Dialer
   let transaction: SetupTransaction
-  private let hosting: ServiceHosting
+  private let hosting: ServiceAddressHostSetup
   private let chosen: MachineConfiguration.Values
 
   /// Changes nothing, except to finish an interrupted creation.
@@ -56,19 +57,20 @@ package struct MachineSetup {
     directory = try Self.checked(directory: options.data, "--data")
     configuration = try MachineConfiguration(at: options.configuration)
     hasOwnVIP = options.vip != nil || options.isWitness
-    hosting = ServiceHosting(
+    hosting = ServiceAddressHostSetup(
       units: options.units, enablesForwarding: options.enablesForwarding,
       program: options.guardProgram, transaction: transaction)
     try await hosting.check()
-    try OwnAddress.check(client.host)
-    var chosen = try MachineConfiguration.virtualAddress(options.vip ?? "none", beside: client.host)
+    try AdvertisedAddress.check(client.host)
+    var chosen = try MachineConfiguration.virtualAddress(
+      options.vip ?? "none", forHost: client.host)
     if let backups = options.backups {
       chosen.append((.backupTo, try Self.checked(directory: backups, "--backup")))
     }
     if options.isWitness {
       chosen.append((.nodeWitness, "on"))
     } else {
-      chosen += try configuration.serviceNetworks(options.networks, beside: client.host)
+      chosen += try configuration.serviceNetworks(options.networks, forHost: client.host)
     }
     self.chosen = chosen
     try ClusterCreation.finishInterrupted(directory)
@@ -79,18 +81,18 @@ package struct MachineSetup {
   }
 
   /// The node that a configuration file describes, if it has data.
-  package static func configuredNode(in configuration: String) -> NodeFile? {
-    let file = (try? ConfigurationFile(path: configuration)).flatMap(NodeFile.init)
+  package static func configuredNode(in configuration: String) -> BasicNodeConfiguration? {
+    let file = (try? ConfigurationFile(path: configuration)).flatMap(BasicNodeConfiguration.init)
     return file?.data.map { access($0 + "/identity", F_OK) == 0 } == true ? file : nil
   }
 
   /// A node that an interrupted join has left running may be formatting its directory.
   private static func awaitFormatting(in directory: String) async {
     for _ in 0..<100 {
-      guard case .occupied? = try? ClusterCreation.survey(directory),
+      guard case .occupied? = try? ClusterCreation.inspect(directory),
         (try? LocalNode.all(in: directory))?.isEmpty == true,
-        let places = try? LocalCluster.dataDirectories(directory),
-        places.contains(where: { (try? NodeProcess.running(on: $0)) != nil })
+        let paths = try? LocalCluster.dataDirectories(directory),
+        paths.contains(where: { (try? NodeProcess.running(on: $0)) != nil })
       else { return }
       try? await Task.sleep(for: .milliseconds(100))
     }
@@ -111,7 +113,7 @@ package struct MachineSetup {
   }
 
   private func checkMachine() async throws(CommandFailure) {
-    let configured = configuration.original.flatMap(NodeFile.init)
+    let configured = configuration.original.flatMap(BasicNodeConfiguration.init)
     if let other = configured?.data, other != existing?.data, try Paths.exists(other + "/identity")
     {
       throw CommandFailure(
@@ -122,7 +124,7 @@ package struct MachineSetup {
       try ClusterCreation(directory: directory, nodes: [file(1)]).checkIsFree()
       // A node that an earlier attempt has left waiting is restarted.
       guard try configured?.data.flatMap(NodeProcess.running) == nil else { return }
-      return try await AddressCheck.checkAreFree(
+      return try await PortAvailabilityCheck.checkAreFree(
         [client, peer],
         """
         stop the process that uses the port, or choose --client-port and --peer-port; nothing \
@@ -139,26 +141,27 @@ package struct MachineSetup {
         + "nothing was changed")
   }
 
-  func file(_ id: UInt64) -> NodeFile {
-    NodeFile(id: id, data: "\(directory)/n\(id)", client: client, peer: peer)
+  func file(_ id: UInt64) -> BasicNodeConfiguration {
+    BasicNodeConfiguration(id: id, data: "\(directory)/n\(id)", client: client, peer: peer)
   }
 
   /// Creates a cluster with this machine as node 1, and starts it.
   /// - Parameters:
-  ///   - authority: nil for a cluster without TLS and authentication.
-  ///   - restoration: the state that it begins with, users included.
+  ///   - ca: nil for a cluster without TLS and authentication.
+  ///   - restorer: provides the initial state, including users.
   package func createCluster(
-    with authority: Authority?, from restoration: Restoration? = nil
+    with ca: CertificateAuthority?, from restorer: SnapshotRestorer? = nil
   ) async throws(CommandFailure) {
     try prepare(directory)
     let creation = ClusterCreation(
-      directory: directory, nodes: [file(1)], authority: authority,
-      authentication: authority == nil ? .disabled : .generatedPassword)
-    // The data first: with a configuration alone, this machine would wait for a cluster.
+      directory: directory, nodes: [file(1)], ca: ca,
+      authentication: ca == nil ? .disabled : .generatedPassword)
+    // Create the data first: with only a configuration, the node would wait to join a cluster.
     let data = "\(directory)/n1"
     transaction.recordDirectory(data)
-    if let restoration { try restoration.run(creation) } else { try creation.run() }
-    // Only now: a creation that fails may have found another process's cluster here.
+    if let restorer { try restorer.run(creation) } else { try creation.run() }
+    // Register the undo only after success, because a failed creation may have found another
+    // process's cluster here.
     let password = RootPassword(in: directory).file
     transaction.onUndo {
       try SetupTransaction.emptyNode(data)
@@ -219,7 +222,7 @@ package struct MachineSetup {
     (try? PosixFileSystem(root: directory).list(""))?.allSatisfy { $0 == "lost+found" } == true
   }
 
-  /// Creates a directory for the service, or hands it an empty one.
+  /// Creates a directory if needed and, if it is empty, makes the service's user its owner.
   func prepare(_ path: String) throws(CommandFailure) {
     transaction.recordDirectory(path)
     let parents = sequence(first: FilePath(path)) {
@@ -238,11 +241,11 @@ package struct MachineSetup {
   }
 
   /// Waits until the node responds, which without systemd is when the operator has started it.
-  func waitForResponse() async throws(CommandFailure) -> NodeAnswer {
+  func waitForResponse() async throws(CommandFailure) -> NodeInfoResponse {
     let endpoint = Endpoint(self.client)
     let client = dialer.client(endpoint, within: .seconds(1))
     defer { client.close() }
-    let end = ContinuousClock.now + ClusterStart.timeout
+    let end = ContinuousClock.now + ClusterLauncher.timeout
     while true {
       if let node = try? await client.node() { return node }
       try transaction.checkIsNotInterrupted()

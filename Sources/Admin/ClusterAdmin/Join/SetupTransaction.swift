@@ -10,7 +10,7 @@ internal import SystemPackage
 package final class SetupTransaction {
   /// True while undoing would harm the cluster, because it counts on this node.
   var isCommitted = false
-  /// What an undo cannot revert, for its report.
+  /// Describes a change that a rollback cannot revert. Appended to the rollback's message.
   var note: String?
   private var undoActions: [() async throws -> Void] = []
   /// Whether more than directories were changed, so that the undo is worth reporting.
@@ -24,7 +24,7 @@ package final class SetupTransaction {
     monitor: any ProgressMonitor, _ body: (SetupTransaction) async throws -> Value
   ) async throws -> Value {
     let transaction = SetupTransaction(monitor)
-    // The actions refer to values that refer to the transaction.
+    // Break the retain cycle between the undo actions and the transaction.
     defer { transaction.undoActions = [] }
     do { return try await body(transaction) } catch {
       guard let outcome = await transaction.rollBack() else { throw error }
@@ -72,7 +72,7 @@ package final class SetupTransaction {
     try ClusterCreation.write(text, to: path)
   }
 
-  /// Call it before the file is written or removed.
+  /// Records a file's state for rollback. Call before writing or removing the file.
   func recordFile(_ path: String) throws(CommandFailure) {
     guard let permissions = SavedPermissions(of: path) else {
       return onUndo {
@@ -87,8 +87,8 @@ package final class SetupTransaction {
     }
   }
 
-  /// Call it before the directory, or any of its parents, is created, removed or given away. A new
-  /// directory is removed only if it is empty.
+  /// Records a directory's state for rollback. Call before it or a parent is created, removed or
+  /// changes owner. A new directory is removed only if it is empty.
   func recordDirectory(_ path: String) {
     if let permissions = SavedPermissions(of: path) {
       undoActions.append {
@@ -105,10 +105,11 @@ package final class SetupTransaction {
   /// because the join token that they came from works only once.
   func recordNewNode(in path: String) {
     recordDirectory(path)
-    undoActions.append { try Self.emptyNode(path, keeping: CertificateFolder.name) }
+    undoActions.append { try Self.emptyNode(path, keeping: CertificateDirectory.name) }
   }
 
-  /// Throws if a node is running there: one that did not stop, or one that systemd does not run.
+  /// Empties a node's directory. Throws if a node is still running there, because it failed to stop
+  /// or is not managed by systemd.
   static func emptyNode(_ path: String, keeping kept: String? = nil) throws(CommandFailure) {
     guard access(path, F_OK) == 0 else { return }
     let lock: DirectoryLock
@@ -119,20 +120,21 @@ package final class SetupTransaction {
     try DirectoryRemoval.empty(path) { $0 != kept && $0 != "lost+found" }
   }
 
-  // MARK: Units
+  // MARK: systemd units
 
-  /// Call it before a change that may stop the unit: an undo starts it again if it runs now.
+  /// If the unit is running, makes a rollback start it again. Call before a change that may stop
+  /// it.
   func recordRunning(_ unit: String) async throws(CommandFailure) {
-    switch try await ServiceManager.activity(of: unit) {
+    switch try await ServiceManager.state(of: unit) {
     case .active: onUndo { try await ServiceManager.control("start", unit) }
     case .activating: onUndo { try await ServiceManager.control("start", "--no-block", unit) }
     case .inactive: break
     }
   }
 
-  /// Call it before the unit is started: an undo stops it again unless it runs now.
+  /// If the unit is stopped, makes a rollback stop it again. Call before starting it.
   func recordStopped(_ unit: String) async throws(CommandFailure) {
-    guard try await ServiceManager.activity(of: unit) == .inactive else { return }
+    guard try await ServiceManager.state(of: unit) == .inactive else { return }
     onUndo {
       try await ServiceManager.control("stop", unit)
       // This fails for a unit that systemd has unloaded, which has no failure to forget.
@@ -140,7 +142,7 @@ package final class SetupTransaction {
     }
   }
 
-  /// Starts the unit with the machine from now on.
+  /// Enables the unit to start at boot.
   func enable(_ unit: String) async throws(CommandFailure) {
     let wasEnabled = try await ServiceManager.isEnabled(unit)
     try await ServiceManager.control("enable", unit)

@@ -9,7 +9,7 @@ package struct ClusterShutdown {
   static let timeout: Duration = .seconds(15)
 
   private var running: [NodeProcess] = []
-  /// What still runs on one of the directories, and why it was left alone.
+  /// A message for each process that could not be stopped.
   private var problems: [String] = []
 
   /// Sends SIGTERM to every node on these directories.
@@ -25,8 +25,8 @@ package struct ClusterShutdown {
     }
   }
 
-  /// Waits until they have exited. Throws if a process still runs on one of the directories.
-  /// - Returns: how many there were, and which of them were killed.
+  /// Waits until the nodes have exited. Throws if a process still uses one of the directories.
+  /// - Returns: the number of nodes stopped, and the PIDs that needed SIGKILL.
   package func finish() async throws -> (ended: Int, killed: [Int32]) {
     let slow = await Self.wait(for: running, atMost: Self.timeout)
     for process in slow { try process.signal(SIGKILL) }
@@ -42,15 +42,15 @@ package struct ClusterShutdown {
     return (running.count, slow.map(\.pid))
   }
 
-  /// Those that still run when all are gone or the time is up.
+  /// Waits for the processes to exit, and returns those still running at the timeout.
   private static func wait(
     for processes: [NodeProcess], atMost time: Duration
   ) async -> [NodeProcess] {
     let end = ContinuousClock.now + time
-    var left = processes
+    var remaining = processes
     while true {
-      left.removeAll(where: \.hasEnded)
-      guard !left.isEmpty, ContinuousClock.now < end else { return left }
+      remaining.removeAll(where: \.hasExited)
+      guard !remaining.isEmpty, ContinuousClock.now < end else { return remaining }
       try? await Task.sleep(for: .milliseconds(20))
     }
   }

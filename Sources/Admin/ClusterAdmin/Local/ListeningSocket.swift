@@ -8,19 +8,19 @@ package struct ListeningSocket: Equatable {
   package let port: UInt16
   package let inode: UInt64
 
-  /// All of this network namespace; none when /proc does not tell.
+  /// All listening sockets in this network namespace. Empty if /proc is unreadable.
   package static func all() -> [ListeningSocket] {
     ["/proc/net/tcp", "/proc/net/tcp6"].flatMap { path in
-      // Those that listen come first, and a busy node has thousands of others.
+      // Stop after the listening sockets, which come first: a busy node has thousands of others.
       ProcessFile.lines(path) { ListeningSocket(line: $0) != nil }.compactMap(Self.init(line:))
     }
   }
 
-  /// One line of that table; nil when its socket does not listen.
+  /// Parses a line of /proc/net/tcp. Returns nil unless the socket is listening.
   init?(line: Substring) {
-    let words = line.split(separator: " ")
-    guard words.count > 9, words[3] == "0A", let inode = UInt64(words[9]) else { return nil }
-    let sides = words[1].split(separator: ":")
+    let fields = line.split(separator: " ")
+    guard fields.count > 9, fields[3] == "0A", let inode = UInt64(fields[9]) else { return nil }
+    let sides = fields[1].split(separator: ":")
     guard sides.count == 2, let port = UInt16(sides[1], radix: 16),
       let address = Self.address(sides[0])
     else { return nil }
@@ -30,13 +30,13 @@ package struct ListeningSocket: Equatable {
   }
 
   /// Whether a connection to that address and port reaches this socket.
-  package func serves(_ place: IPAddress, _ port: UInt16) -> Bool {
+  package func serves(_ destination: IPAddress, _ port: UInt16) -> Bool {
     guard port == self.port else { return false }
-    return address == place
-      || address.isUnspecified && (address.family == place.family || address.family == .v6)
+    return address == destination
+      || address.isUnspecified && (address.family == destination.family || address.family == .v6)
   }
 
-  /// Words of four bytes in the host's order, as hexadecimal digits.
+  /// Parses an address written as hexadecimal 32-bit words in host byte order.
   private static func address(_ text: Substring) -> IPAddress? {
     var bytes: [UInt8] = []
     var rest = text

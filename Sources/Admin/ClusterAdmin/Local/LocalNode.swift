@@ -9,44 +9,45 @@ internal import PosixStorage
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// A node of this machine, found by its data: its configuration may lie anywhere.
+/// A node on this machine, discovered by its data directory because its configuration may be
+/// anywhere.
 package struct LocalNode {
   package let id: UInt64
   package let data: String
   let cluster: ClusterID
-  /// Its address for clients; nil if its configuration was not found.
+  /// The node's client address, or nil if its configuration was not found.
   package let client: Endpoint?
-  /// Whether it is the `InstalledNode`.
+  /// Whether this is the node that `kvctl setup` configured.
   package let isInstalled: Bool
 
-  package var folder: CertificateFolder { CertificateFolder(in: data) }
+  package var certificateDirectory: CertificateDirectory { CertificateDirectory(in: data) }
 
   /// Every node with data in DIR/n1, DIR/n2, …
   package static func all(in directory: String) throws(CommandFailure) -> [LocalNode] {
     let absolute = try Paths.absolute(directory)
     let known = try LocalCluster(directory: absolute).nodes
     let replica = InstalledNode.directory == absolute ? InstalledNode.findReplica() : nil
-    let places =
+    let paths =
       if let replica { [replica.data] } else { try LocalCluster.dataDirectories(absolute) }
-    for place in places where access(place + "/identity", R_OK) != 0 && errno == EACCES {
-      throw CommandFailure("cannot read \(place): permission denied; run as root")
+    for path in paths where access(path + "/identity", R_OK) != 0 && errno == EACCES {
+      throw CommandFailure("cannot read \(path): permission denied; run as root")
     }
     let installed = InstalledNode.find()
     var unreadable: CommandFailure?
-    let nodes = places.compactMap { place -> LocalNode? in
+    let nodes = paths.compactMap { path -> LocalNode? in
       let identity: DiskIdentity
-      do throws(LogFault) {
-        identity = try LogContents.identity(PosixFileSystem(root: place, access: .readOnly))
+      do throws(LogError) {
+        identity = try LogContents.identity(PosixFileSystem(root: path, access: .readOnly))
       } catch {
         if case .file(.notFound) = error { return nil }
-        unreadable = CommandFailure("cannot read the node's data in \(place): \(error)")
+        unreadable = CommandFailure("cannot read the node's data in \(path): \(error)")
         return nil
       }
       let id = identity.node.number
-      let isInstalled = installed?.data == place
+      let isInstalled = installed?.data == path
       let file = isInstalled ? installed : known.first { $0.file.id == id }?.file
       return LocalNode(
-        id: id, data: place, cluster: identity.cluster,
+        id: id, data: path, cluster: identity.cluster,
         client: (replica?.client ?? file?.client).map { Endpoint($0) },
         isInstalled: isInstalled)
     }
@@ -55,26 +56,27 @@ package struct LocalNode {
     return nodes
   }
 
-  /// A client of this node that is root by the CA's key, if the node has TLS.
-  package func administrator(within deadline: Duration, dialer: Dialer) throws(CommandFailure)
+  /// Returns a client for this node. With TLS it authenticates as root, using a certificate issued
+  /// with the CA's key.
+  package func adminClient(within deadline: Duration, dialer: Dialer) throws(CommandFailure)
     -> KeyValueClient
   {
     guard let client else {
       throw CommandFailure("the configuration of the node in \(data) was not found")
     }
-    try dialer.encrypt(asNodeWillIn: data)
+    try dialer.encrypt(asStartingNodeIn: data)
     return dialer.client(client, within: deadline)
   }
 
   /// A node that has the CA's key.
-  package static func withAuthority(in directory: String) throws(CommandFailure) -> LocalNode {
+  package static func withCA(in directory: String) throws(CommandFailure) -> LocalNode {
     let nodes = try all(in: directory)
     guard !nodes.isEmpty else {
       throw CommandFailure(
         "no node data in \(directory); specify the data directory with --data",
         status: .usage)
     }
-    guard let found = nodes.first(where: { $0.folder.isMade }) else {
+    guard let found = nodes.first(where: { $0.certificateDirectory.hasCA }) else {
       throw CommandFailure(
         "the cluster in \(directory) does not use TLS, so it has no CA or join tokens; add "
           + "nodes with kvctl setup --join ADDRESS or kvctl member add, or enable TLS with kvctl "

@@ -4,29 +4,31 @@ package import ClusterBootstrap
 internal import Glibc
 internal import PosixStorage
 
-/// The kvnode that runs on a data directory, held by a descriptor (pidfd_open(2)): a signal reaches
-/// it or nobody, never a process that got its number later.
+/// The kvnode process that uses a data directory. It is referenced by a pidfd (pidfd_open(2)), so a
+/// signal never reaches another process that reuses the PID.
 package final class NodeProcess {
   let directory: String
   package let pid: Int32
-  /// The number that it knows itself by, and tells others: another one in a container.
-  let ownPid: Int32
+  /// The PID in the process's own namespace, as it reports it. Differs from `pid` in a container.
+  let namespacePID: Int32
   private let descriptor: Int32
 
-  private init(_ directory: String, pid: Int32, ownPid: Int32, _ descriptor: Int32) {
+  private init(_ directory: String, pid: Int32, namespacePID: Int32, _ descriptor: Int32) {
     self.directory = directory
     self.pid = pid
-    self.ownPid = ownPid
+    self.namespacePID = namespacePID
     self.descriptor = descriptor
   }
 
   deinit { close(descriptor) }
 
-  /// Nil when nothing runs there. Throws when what does is not surely a kvnode, or cannot be seen.
+  /// Returns nil if the directory is not locked. Throws if the lock holder is not visible or cannot
+  /// be confirmed to be a kvnode.
   static func running(on directory: String) throws(CommandFailure) -> NodeProcess? {
     while let holder = try LocalCluster.holder(of: directory) {
-      guard case .owner(let pid, let ownPid, let program) = holder, program.hasPrefix("kvnode")
-      else { throw refusal(directory, holder) }
+      guard case .owner(let pid, let namespacePID, let program) = holder,
+        program.hasPrefix("kvnode")
+      else { throw rejection(directory, holder) }
       let descriptor = process_open(pid)
       guard descriptor >= 0 || descriptor == -ESRCH else {
         throw CommandFailure(
@@ -34,14 +36,14 @@ package final class NodeProcess {
         )
       }
       guard descriptor >= 0 else { continue }
-      let process = NodeProcess(directory, pid: pid, ownPid: ownPid, descriptor)
-      // Once more, now that its number cannot change hands unnoticed.
+      let process = NodeProcess(directory, pid: pid, namespacePID: namespacePID, descriptor)
+      // Check the holder again, now that the pidfd protects against PID reuse.
       if try LocalCluster.holder(of: directory) == holder { return process }
     }
     return nil
   }
 
-  /// Does nothing to one that has ended.
+  /// Sends a signal. Does nothing if the process has exited.
   func signal(_ number: Int32) throws(CommandFailure) {
     let code = process_signal(descriptor, number)
     guard code != 0, code != ESRCH else { return }
@@ -49,12 +51,12 @@ package final class NodeProcess {
       "cannot stop process \(pid) on \(directory): \(String(cString: strerror(code)))")
   }
 
-  var hasEnded: Bool {
-    var place = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
-    return poll(&place, 1, 0) > 0
+  var hasExited: Bool {
+    var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+    return poll(&request, 1, 0) > 0
   }
 
-  private static func refusal(_ directory: String, _ holder: LockHolder) -> CommandFailure {
+  private static func rejection(_ directory: String, _ holder: LockHolder) -> CommandFailure {
     let advice =
       switch holder {
       case .owner: "wait for that process to finish"

@@ -8,42 +8,42 @@ internal import PosixStorage
 package struct PortOwner: Equatable {
   let pid: Int32
   let program: String
-  /// The data directory that it has locked, if it is a kvnode.
+  /// The data directory that the process has locked, if it is a kvnode.
   let directory: String?
 
   var description: String {
     "process \(pid) (\(program))" + (directory.map { " on \($0)" } ?? "")
   }
 
-  /// Nil when `endpoint` is free, or cannot be listened on for another reason, which kvnode tells.
-  ///
-  /// - Returns: who listens there, in words.
-  static func obstacle(at endpoint: Endpoint, dialer: Dialer) async -> String? {
+  /// Describes the process that listens at `endpoint`. Nil if the port is free, or if binding fails
+  /// for another reason, which kvnode will report.
+  static func describeListener(at endpoint: Endpoint, dialer: Dialer) async -> String? {
     guard
-      let place = try? SocketAddress.makeAddressResolvingHost(
-        endpoint.host, port: Int(endpoint.port)), bindError(place) == EADDRINUSE
+      let socketAddress = try? SocketAddress.makeAddressResolvingHost(
+        endpoint.host, port: Int(endpoint.port)), bindError(socketAddress) == EADDRINUSE
     else { return nil }
     let sockets = ListeningSocket.all().filter { socket in
-      place.ipAddress.flatMap { IPAddress($0) }.map { socket.serves($0, endpoint.port) } ?? false
+      socketAddress.ipAddress.flatMap { IPAddress($0) }.map { socket.serves($0, endpoint.port) }
+        ?? false
     }
     if let owner = PortOwner(of: sockets.map(\.inode)) { return owner.description }
-    // In another container, or another user's.
+    // The owner is not visible, so it runs in another container or as another user.
     let client = dialer.client(endpoint, within: .milliseconds(500))
     guard let node = try? await client.node() else { return "another program" }
     let cluster = node.cluster.map { "cluster \($0)" } ?? "no cluster yet"
     return "node \(node.id) of \(cluster), which reports PID \(node.pid)"
   }
 
-  /// The error number of bind(2), with the options that kvnode has.
-  static func bindError(_ place: SocketAddress) -> Int32? {
-    let family = place.protocol == .inet6 ? AF_INET6 : AF_INET
+  /// Tries bind(2) with kvnode's socket options, and returns the errno if it fails.
+  static func bindError(_ socketAddress: SocketAddress) -> Int32? {
+    let family = socketAddress.protocol == .inet6 ? AF_INET6 : AF_INET
     let descriptor = socket(family, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
     var yes: Int32 = 1
     setsockopt(
       descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout.size(ofValue: yes)))
-    return place.withSockAddr { address, length in
+    return socketAddress.withSockAddr { address, length in
       bind(descriptor, address, socklen_t(length)) == 0 ? nil : errno
     }
   }
@@ -54,8 +54,8 @@ package struct PortOwner: Equatable {
     PortOwner(of: inodes, program: "kvnode")?.directory
   }
 
-  /// The process that has one of these sockets open; nil when none can be seen.
-  /// - Parameter program: looks at processes of that name alone, which is quicker.
+  /// Finds the process that has one of these sockets open; nil if none is visible.
+  /// - Parameter program: restricts the search to processes with this name, which is faster.
   private init?(of inodes: [UInt64], program only: String? = nil) {
     let wanted = Set(inodes.map { "socket:[\($0)]" })
     for pid in Self.names(in: "/proc").compactMap({ Int32($0) }) {

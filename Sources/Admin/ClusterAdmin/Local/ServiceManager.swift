@@ -3,17 +3,17 @@ internal import ChildProcesses
 internal import ClusterBootstrap
 internal import Glibc
 
-/// systemd, where it runs.
+/// Controls Quoin's systemd units through systemctl.
 enum ServiceManager {
   static let unit = "quoin-kvnode.service"
   static let guardUnit = "quoin-vipguard.service"
-  /// Whom the unit runs as.
+  /// The user that the unit runs as.
   static let user = "quoin"
-  /// What the unit may write to without a drop-in.
+  /// The directories that the unit may write to without a drop-in.
   private static let usualDirectories = ["/var/lib/quoin", "/var/backups/quoin"]
   static let dropIn = "/etc/systemd/system/\(unit).d/50-directories.conf"
 
-  /// As sd_booted(3) finds out.
+  /// Whether systemd is running, by the same test as sd_booted(3).
   static var isPresent: Bool { access("/run/systemd/system", F_OK) == 0 }
 
   /// Lets the unit write to these directories, and makes it wait for their mounts.
@@ -36,20 +36,20 @@ enum ServiceManager {
     }
   }
 
-  /// Returns once the node listens; throws its last log line if it does not.
+  /// Starts the node and returns once it is listening. On failure, throws with its last log line.
   /// - Parameters:
-  ///   - restarting: also if it is running.
-  ///   - monitor: its interruption ends the wait, but not the start.
+  ///   - restarting: restart the node if it is already running.
+  ///   - monitor: an interruption ends the wait, but does not cancel the start.
   static func start(
     restarting: Bool, monitor: any ProgressMonitor = SilentMonitor()
   ) async throws(CommandFailure) {
-    let began = time(nil)
+    let startTime = time(nil)
     do throws(CommandFailure) {
       try await control([restarting ? "restart" : "start", unit], monitor: monitor)
     } catch {
       guard !monitor.isInterrupted else { throw error }
       let log = try? await run([
-        "journalctl", "--quiet", "--identifier=kvnode", "--since=@\(began)", "--lines=1",
+        "journalctl", "--quiet", "--identifier=kvnode", "--since=@\(startTime)", "--lines=1",
         "--output=cat",
       ])
       guard let line = log?.output, !line.isEmpty else { throw error }
@@ -60,9 +60,9 @@ enum ServiceManager {
   static func stop() async throws(CommandFailure) { try await control("stop", unit) }
 
   /// Whether a unit runs, or is being started or restarted.
-  enum Activity { case active, activating, inactive }
+  enum UnitState { case active, activating, inactive }
 
-  static func activity(of unit: String) async throws(CommandFailure) -> Activity {
+  static func state(of unit: String) async throws(CommandFailure) -> UnitState {
     switch try await control(["show", "--property=ActiveState", "--value", "--", unit]) {
     case "active", "reloading": .active
     case "activating": .activating
@@ -78,28 +78,28 @@ enum ServiceManager {
     try await run(["systemctl", "cat", "--", unit]).succeeded
   }
 
-  static func control(_ words: String...) async throws(CommandFailure) {
-    try await control(words, monitor: SilentMonitor())
+  static func control(_ arguments: String...) async throws(CommandFailure) {
+    try await control(arguments, monitor: SilentMonitor())
   }
 
   /// - Returns: what systemctl has printed.
   @discardableResult
   private static func control(
-    _ words: [String], monitor: any ProgressMonitor = SilentMonitor()
+    _ arguments: [String], monitor: any ProgressMonitor = SilentMonitor()
   ) async throws(CommandFailure) -> String {
-    let (succeeded, output) = try await run(["systemctl"] + words, monitor: monitor)
+    let (succeeded, output) = try await run(["systemctl"] + arguments, monitor: monitor)
     guard !succeeded else { return output }
-    throw CommandFailure("systemctl \(words.joined(separator: " ")) failed: \(output)")
+    throw CommandFailure("systemctl \(arguments.joined(separator: " ")) failed: \(output)")
   }
 
   private static func run(
-    _ words: [String], monitor: any ProgressMonitor = SilentMonitor()
+    _ arguments: [String], monitor: any ProgressMonitor = SilentMonitor()
   ) async throws(CommandFailure) -> (succeeded: Bool, output: String) {
     let log = "/run/kvctl-\(getpid()).log"
     defer { unlink(log) }
     let process: ChildProcess
     do throws(SpawnError) {
-      process = try ChildProcess(Invocation(words), as: .daemon, log: log)
+      process = try ChildProcess(ProcessInvocation(arguments), as: .daemon, log: log)
     } catch {
       throw CommandFailure(error.description)
     }

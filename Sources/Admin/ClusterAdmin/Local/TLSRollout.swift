@@ -25,22 +25,25 @@ package struct TLSRollout {
   /// - Parameter token: fetches the CA from another machine; without it, a new CA is made.
   package func begin(token: String?) async throws {
     try await issueCertificates(token: token)
-    for node in nodes where try node.folder.wanted() == .off { try node.folder.want(.both) }
+    for node in nodes where try node.certificateDirectory.desiredModes() == .off {
+      try node.certificateDirectory.setDesiredModes(.both)
+    }
     try await wait { $0.modes.clients != .off && $0.modes.members != .off }
   }
 
   /// Throws unless these members have this machine's CA: without it, `finish` would cut them off.
-  package func checkAreReady(_ members: [MembershipAnswer.Member]) async throws {
-    guard let folder = nodes.first?.folder, folder.isMade else {
+  package func checkAreReady(_ members: [MembershipResponse.Member]) async throws {
+    guard let directory = nodes.first?.certificateDirectory, directory.hasCA else {
       throw CommandFailure(
         "TLS has not been set up on this machine; first run kvctl cluster secure without --finish")
     }
-    let trusted = try folder.trustedAuthorities()
+    let trusted = try directory.trustedCAs()
     for member in members {
       guard let endpoint = Endpoint(member.clientAddress) else { continue }
-      let shown = try? await ShownCertificates.ask(
-        endpoint, serverName: Authority.clusterName, within: .seconds(5))
-      guard !(shown ?? []).compactMap(TrustedAuthority.init(der:)).contains(where: trusted.contains)
+      let presented = try? await ServerCertificateFetcher.fetch(
+        endpoint, serverName: CertificateAuthority.clusterName, within: .seconds(5))
+      guard
+        !(presented ?? []).compactMap(CACertificate.init(der:)).contains(where: trusted.contains)
       else { continue }
       throw CommandFailure(
         "node \(member.id.number) at \(endpoint) is down or does not have this CA, and would "
@@ -53,40 +56,42 @@ package struct TLSRollout {
   package func waitForPeerConnections() async throws { try await wait { $0.plain == 0 } }
 
   /// Sets the final modes, and waits until the nodes apply them.
-  package func finish(with modes: EncryptionModes) async throws {
-    for node in nodes { try node.folder.want(modes) }
+  package func finish(with modes: TLSModes) async throws {
+    for node in nodes { try node.certificateDirectory.setDesiredModes(modes) }
     try await wait { $0.modes == modes }
   }
 
   private func issueCertificates(token: String?) async throws {
-    let missing = nodes.filter { !$0.folder.isMade }
+    let missing = nodes.filter { !$0.certificateDirectory.hasCA }
     guard !missing.isEmpty else { return }
-    let authority: Authority
-    if let known = try nodes.first(where: { $0.folder.isMade })?.folder.authority() {
-      authority = known
+    let ca: CertificateAuthority
+    if let known = try nodes.first(where: { $0.certificateDirectory.hasCA })?.certificateDirectory
+      .ca()
+    {
+      ca = known
     } else if let token {
       guard let token = JoinToken(token) else {
         throw CommandFailure(
           "the token is invalid; copy and paste the entire token", status: .usage)
       }
-      authority = try await Enrollment.redeem(token, dialer: dialer).authority
+      ca = try await NodeEnrollment.redeem(token, dialer: dialer).ca
     } else {
-      authority = try .made()
+      ca = try .generate()
     }
     for node in missing {
       // The node adds its other addresses itself.
-      try node.folder.write(
-        authority, for: .node(node.id, since: 0), hosts: node.client.map { [$0.host] } ?? [],
+      try node.certificateDirectory.write(
+        ca, for: .node(node.id, since: 0), hosts: node.client.map { [$0.host] } ?? [],
         at: Date())
     }
   }
 
   private func wait(
-    until isReached: ((modes: EncryptionModes, plain: Int)) -> Bool
+    until isReached: ((modes: TLSModes, plain: Int)) -> Bool
   ) async throws {
     let end = ContinuousClock.now + Self.timeout
     for node in nodes where try NodeProcess.running(on: node.data) != nil {
-      while try !isReached(node.folder.applied()) {
+      while try !isReached(node.certificateDirectory.appliedModes()) {
         guard ContinuousClock.now < end, !monitor.isInterrupted else {
           throw CommandFailure(
             "node \(node.id) did not switch its TLS mode: see its log, remove tls.clients and "

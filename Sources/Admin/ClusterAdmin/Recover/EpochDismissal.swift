@@ -9,7 +9,7 @@ internal import WriteAheadLog
 /// Dismisses a recovery epoch on each member in turn. It needs no quorum: a superseded cluster has
 /// none.
 package struct EpochDismissal {
-  /// What became of each member.
+  /// The result of the dismissal on each member.
   package struct Outcome {
     package let epoch: ClusterID
     package var dismissed: [NodeID] = []
@@ -23,14 +23,15 @@ package struct EpochDismissal {
 
   private enum Response: Sendable {
     case report(EpochReport)
-    /// - Parameter cluster: nil if that is unknown too.
+    /// `cluster` is the responding node's cluster, or nil if it could not be identified.
     case failure(ClientError, cluster: ClusterID?)
   }
 
   private let number: UInt64
   private let id: UInt64?
 
-  /// - Parameter id: nil: the only recovery with this number that the nodes know.
+  /// - Parameter id: the epoch ID. If nil, the nodes must know exactly one recovery with this
+  ///   number.
   package init(epoch number: UInt64, id: UInt64?) { (self.number, self.id) = (number, id) }
 
   /// Dismisses the epoch on the nodes at `endpoints`, and on the other members of their cluster.
@@ -48,7 +49,7 @@ package struct EpochDismissal {
     let targets = reports.filter { $0.report.cluster == cluster }
     var outcome = Outcome(epoch: epoch)
     var handled: Set<NodeID> = []
-    // A node's own address comes after the VIP, which may move meanwhile.
+    // Iterate in reverse to prefer a node's own address to the VIP, which may move meanwhile.
     for (endpoint, report) in targets.reversed() where handled.insert(report.node).inserted {
       do throws(ClientError) {
         try await dialer.client(endpoint, within: timeout).dismiss(epoch)
@@ -73,8 +74,8 @@ package struct EpochDismissal {
     defer { withExtendedLifetime(locks) {} }
     var nodes: [(directory: String, id: NodeID, record: EpochRecord)] = []
     for directory in directories {
-      let id = try PreparedEpoch.Directory(reading: directory).node
-      locks.append(try StoppedNodes.lock(directory))
+      let id = try StagedRecovery.Directory(reading: directory).node
+      locks.append(try OfflineNodeOperations.lock(directory))
       nodes.append((directory, id, try Self.record(in: directory)))
     }
     let (epoch, _) = try choose(
@@ -100,7 +101,7 @@ package struct EpochDismissal {
 
   /// A warning if a later epoch has superseded the node in `directory`.
   package static func warningBeforeRecovery(of directory: String) -> String? {
-    let first: Supersession?
+    let first: SupersedingEpoch?
     do throws(CommandFailure) { first = try record(in: directory).supersessions.first } catch {
       return error.message
     }
@@ -162,7 +163,7 @@ package struct EpochDismissal {
 
   private static func record(in directory: String) throws(CommandFailure) -> EpochRecord {
     let files = PosixFileSystem(root: directory, access: .readOnly)
-    do throws(LogFault) {
+    do throws(LogError) {
       return try EpochRecord.read(files, of: LogContents.identity(files).cluster)
     } catch {
       throw CommandFailure("\(directory): \(error)")
@@ -205,24 +206,24 @@ package struct EpochDismissal {
 
   /// The next step after `error` from a node that is running.
   private static func advice(after error: ClientError) -> String {
-    guard error.isSuperseded || error.isSilence else { return "" }
+    guard error.isSuperseded || error.isNoResponse else { return "" }
     return "; if a node cannot verify credentials, stop it and run this command with --data DIR"
   }
 
-  /// Why no endpoint has reported.
+  /// Builds the error for when no endpoint returned an epoch report.
   private static func failure(
     _ responses: [(endpoint: Endpoint, response: Response)]
   ) -> CommandFailure {
     for case (let endpoint, .failure(let error, let cluster)) in responses
-    where cluster != nil || !error.isSilence {
+    where cluster != nil || !error.isNoResponse {
       return CommandFailure(
         "\(endpoint): \(error.message); nothing was changed"
           + advice(after: error),
         status: CommandFailure.Status(error), cause: error.cause)
     }
-    let asked = responses.map(\.endpoint.description).joined(separator: ", ")
+    let queried = responses.map(\.endpoint.description).joined(separator: ", ")
     return CommandFailure(
-      "no node responds at \(asked): pass --endpoints, or --data for a stopped node",
+      "no node responds at \(queried): pass --endpoints, or --data for a stopped node",
       status: .unavailable)
   }
 
@@ -240,7 +241,7 @@ package struct EpochDismissal {
       }
     if let responder, responder != cluster {
       outcome.skipped.append("\(name) is in \(responder.fullName), and was left as it is")
-    } else if case .failure(let error, _)? = response, responder != nil || !error.isSilence {
+    } else if case .failure(let error, _)? = response, responder != nil || !error.isNoResponse {
       if error.cause == .tlsRequired { outcome.requiresTLS = true }
       outcome.failed.append(
         "\(name): \(error.message)" + advice(after: error))

@@ -4,10 +4,11 @@ internal import NetworkTypes
 package import NodeConfig
 package import RaftTypes
 
-// Disks can be whole and find nobody: their machines have other addresses than the membership says.
+// Nodes with intact disks can still fail to reach each other, if their addresses no longer match
+// the membership.
 extension RecoveryPlan {
-  /// Nodes that are configured to listen elsewhere than the others look for them.
-  package var moved: [(member: Member, listens: NodeFile)] {
+  /// The nodes whose configured peer address differs from the one in the membership.
+  package var moved: [(member: Member, listens: BasicNodeConfiguration)] {
     copies.compactMap { copy in
       guard let member = membership.members[copy.node], let file = copy.configuration,
         Self.isElsewhere(file.peer, than: member.peerAddress)
@@ -16,17 +17,20 @@ extension RecoveryPlan {
     }
   }
 
-  /// A wildcard listens everywhere, and a name may be either address.
+  /// Whether the addresses clearly differ. A wildcard matches any host, and a host name may match
+  /// any IP address.
   private static func isElsewhere(_ endpoint: HostPort, than address: String) -> Bool {
     guard let known = Endpoint(address) else { return true }
-    let (here, there) = (IPAddress(endpoint.host), IPAddress(known.host))
+    let (configured, registered) = (IPAddress(endpoint.host), IPAddress(known.host))
     guard endpoint.port == known.port else { return true }
-    guard here?.isUnspecified != true, (here == nil) == (there == nil) else { return false }
-    return here != there || (here == nil && endpoint.host != known.host)
+    guard configured?.isUnspecified != true, (configured == nil) == (registered == nil) else {
+      return false
+    }
+    return configured != registered || (configured == nil && endpoint.host != known.host)
   }
 
-  /// The command that tells the nodes where the members are; those that cannot be known here stand
-  /// as they were.
+  /// The command that records the members' new addresses. Members whose configuration is not
+  /// available keep their old ones.
   package var addressCommand: String {
     let list = membership.members.values.map { member in
       let file = copies.first { $0.node == member.id }?.configuration

@@ -6,17 +6,17 @@ internal import WriteAheadLog
 
 extension RecoveryPlan {
   /// Probes the members, also at the addresses that `kvctl recover address` has recorded.
-  func survey(dialer: Dialer) async throws(CommandFailure) -> MemberSurvey {
+  func survey(dialer: Dialer) async throws(CommandFailure) -> MemberLivenessSurvey {
     var members = membership.members.values.map(\.place)
     for copy in copies {
-      do throws(LogFault) {
+      do throws(LogError) {
         let files = PosixFileSystem(root: copy.directory, access: .readOnly)
         members += try MovedMembers.read(files)?.places ?? []
       } catch {
         throw CommandFailure("\(copy.directory): \(error)")
       }
     }
-    return await MemberSurvey(probing: members, dialer: dialer)
+    return await MemberLivenessSurvey(probing: members, dialer: dialer)
   }
 
   /// Throws if a member may be running. The directories' locks do not show that: a directory may be
@@ -26,7 +26,7 @@ extension RecoveryPlan {
     ignoresRunning: Bool, monitor: any ProgressMonitor, dialer: Dialer
   ) async throws(CommandFailure) {
     // Without certificates a running node cannot be identified, but still counts as running.
-    for copy in copies { try? dialer.encrypt(asNodeWillIn: copy.directory) }
+    for copy in copies { try? dialer.encrypt(asStartingNodeIn: copy.directory) }
     let advice =
       "recovering beside a running member would split the cluster: stop every node and pass its "
       + "data directory too, or pass --ignore-running if that is not a member"

@@ -3,87 +3,89 @@ internal import Determinism
 package import RaftTypes
 package import WriteAheadLog
 
-/// What can be made of the disks that are left of a cluster: a function of their contents alone.
+/// The state that can be recovered from a cluster's surviving disks, computed from their contents
+/// alone.
 ///
-/// The log that ends latest, by term and then by index, holds everything that any of these disks
-/// acknowledged in a way that counted: a leader was elected by comparing logs so (§5.4.1). All of
-/// it is kept, also what nobody can prove to have been committed: whoever was not answered was
-/// promised nothing, and whoever was must find it.
+/// The most up-to-date log, by term and then index, contains every committed entry that any of
+/// these disks acknowledged, by the election restriction (Raft §5.4.1). All of it is kept, even
+/// entries not known to be committed: keeping an unacknowledged write is allowed, but losing an
+/// acknowledged one is not.
 package struct RecoveryPlan: Equatable {
   /// An intact snapshot, and the copy that has it.
-  package struct Start: Equatable {
+  package struct BaseSnapshot: Equatable {
     package let copy: Int
     package let file: SnapshotFile
   }
 
   /// A corrupt entry of the best log that another copy has intact.
-  package struct Fill: Equatable {
+  package struct RepairedEntry: Equatable {
     package let position: LogPosition
     package let copy: Int
   }
 
-  package let copies: [SurvivingCopy]
+  package let copies: [SurvivingReplica]
   package let cluster: ClusterID
-  /// The copy whose log ends latest.
+  /// The index in `copies` of the most up-to-date log.
   package let best: Int
-  /// Where the state begins; nil: empty, before entry 1.
-  package let start: Start?
-  /// From there to `kept`, without a gap.
+  /// The snapshot from which replay starts, or nil to start from an empty state at entry 1.
+  package let start: BaseSnapshot?
+  /// The contiguous log entries from `start` through `kept`.
   package let entries: [Entry]
-  package let fills: [Fill]
-  /// The end of what is kept.
+  package let repairs: [RepairedEntry]
+  /// The position of the last recovered entry.
   package let kept: LogPosition
-  /// The leader's time there: the cluster took writes at least until then.
+  /// The leader's timestamp at `kept`. The cluster accepted writes at least until then.
   package let keptTime: LogTime
-  /// The first entry that the best log knows of and that nobody has; it and all after it are lost.
-  package let hole: LogPosition?
-  /// Everything up to here was committed for certain: some node had it in a snapshot.
-  package let proven: LogIndex
-  /// The configurations in force from `proven` to `kept`, the newest last; never empty.
+  /// The first entry of the best log that is intact in no copy. It and all later entries are lost.
+  package let firstLost: LogPosition?
+  /// All entries up to this index are known to be committed, because some node's snapshot covers
+  /// them.
+  package let knownCommitted: LogIndex
+  /// The configurations in effect from `knownCommitted` through `kept`, newest last. Never empty.
   let configurations: [Membership]
 
   package var membership: Membership { configurations[configurations.count - 1] }
   package var nextCluster: ClusterID { ClusterID(cluster.number, epoch: cluster.epoch + 1) }
 
-  /// Voters whose disks are not here, or do not show all they acknowledged.
+  /// The voters whose disks are missing or may lack entries that they acknowledged.
   package var lostVoters: [NodeID] {
-    let halves = Set(membership.voters + (membership.outgoing ?? []))
-    return halves.sorted().filter { id in
-      !copies.contains { copy in membership.members[id].map(copy.speaks) ?? false }
+    let voterSets = Set(membership.voters + (membership.outgoing ?? []))
+    return voterSets.sorted().filter { id in
+      !copies.contains { copy in membership.members[id].map(copy.hasCompleteLog) ?? false }
     }
   }
 
-  /// The disks suffice to elect a leader: the nodes need no recovery, only a start.
+  /// Whether the surviving disks can elect a leader, so that the nodes only need to be started.
   package var hasQuorum: Bool {
-    Self.halves(of: membership).allSatisfy { half in
-      let voting = half.filter { id in
-        copies.contains { copy in membership.members[id].map(copy.votes) ?? false }
+    Self.voterSets(of: membership).allSatisfy { voterSet in
+      let voting = voterSet.filter { id in
+        copies.contains { copy in membership.members[id].map(copy.canVote) ?? false }
       }
-      return voting.count > half.count / 2
+      return voting.count > voterSet.count / 2
     }
   }
 
-  /// Writes may have been acknowledged that none of these disks ever had: the lost ones were a
-  /// majority by themselves, under some configuration that may have been in force.
+  /// Whether acknowledged writes may be missing from all these disks, because the lost voters
+  /// formed a majority in a configuration that may have been in effect.
   package var mayLoseMore: Bool {
     configurations.contains { membership in
-      Self.halves(of: membership).allSatisfy { half in
-        let lost = half.filter { id in
-          !copies.contains { copy in membership.members[id].map(copy.speaks) ?? false }
+      Self.voterSets(of: membership).allSatisfy { voterSet in
+        let lost = voterSet.filter { id in
+          !copies.contains { copy in membership.members[id].map(copy.hasCompleteLog) ?? false }
         }
-        return lost.count > half.count / 2
+        return lost.count > voterSet.count / 2
       }
     }
   }
 
-  private static func halves(of membership: Membership) -> [[NodeID]] {
+  private static func voterSets(of membership: Membership) -> [[NodeID]] {
     [membership.voters] + (membership.outgoing.map { [$0] } ?? [])
   }
 }
 
 extension RecoveryPlan {
-  /// Throws, saying what to do, when the copies do not belong together or nothing can be built.
-  package init(_ copies: [SurvivingCopy]) throws(CommandFailure) {
+  /// Throws, with instructions, if the copies are incompatible or no state can be recovered.
+  package init(_ copies: [SurvivingReplica]) throws(CommandFailure) {
     let ranked = try Self.ranked(copies)
     guard let best = ranked.first else {
       throw CommandFailure("specify the data directories of the surviving nodes", status: .usage)
@@ -98,7 +100,7 @@ extension RecoveryPlan {
           + "restore a file in snapshots/ from a backup, or omit this directory to use the next "
           + "most recent log")
     }
-    let history = History(from: start?.file.descriptor.position, copies[best], copies)
+    let history = RepairedLog(from: start?.file.descriptor.position, copies[best], copies)
     guard let kept = history.entries.last?.position ?? start?.file.descriptor.position else {
       throw CommandFailure(
         """
@@ -112,15 +114,15 @@ extension RecoveryPlan {
     self.start = start
     self.kept = kept
     entries = history.entries
-    fills = history.fills
-    hole = history.hole
+    repairs = history.repairs
+    firstLost = history.firstLost
     keptTime = max(
       entries.last?.logTime ?? .zero, start?.file.descriptor.logTime ?? .zero)
-    let proven = min(
+    let knownCommitted = min(
       kept.index,
       copies.map { max($0.contents.base.index, $0.contents.snapshots.first.index) }.max() ?? .zero)
-    self.proven = proven
-    configurations = Self.configurations(start?.file.descriptor.membership, entries, proven)
+    self.knownCommitted = knownCommitted
+    configurations = Self.configurations(start?.file.descriptor.membership, entries, knownCommitted)
     guard !configurations.isEmpty else {
       throw CommandFailure(
         """
@@ -130,10 +132,11 @@ extension RecoveryPlan {
     }
   }
 
-  /// The places of `copies`, the latest log first; of equal ones the one with fewer faults.
-  private static func ranked(_ copies: [SurvivingCopy]) throws(CommandFailure) -> [Int] {
-    for (place, copy) in copies.enumerated() {
-      for other in copies[..<place] { try refuse(copy, beside: other) }
+  /// The indices of `copies`, most up-to-date log first. Ties go to the copy with fewer corrupt
+  /// entries.
+  private static func ranked(_ copies: [SurvivingReplica]) throws(CommandFailure) -> [Int] {
+    for (index, copy) in copies.enumerated() {
+      for other in copies[..<index] { try checkCompatible(copy, with: other) }
     }
     return copies.indices.sorted { a, b in
       guard copies[a].last == copies[b].last else { return copies[a].last > copies[b].last }
@@ -141,8 +144,8 @@ extension RecoveryPlan {
     }
   }
 
-  private static func refuse(
-    _ copy: SurvivingCopy, beside other: SurvivingCopy
+  private static func checkCompatible(
+    _ copy: SurvivingReplica, with other: SurvivingReplica
   ) throws(CommandFailure) {
     let (ours, theirs) = (copy.contents.identity.cluster, other.contents.identity.cluster)
     guard ours.number == theirs.number else {
@@ -172,30 +175,32 @@ extension RecoveryPlan {
     }
   }
 
-  /// The newest sound snapshot, of any copy, that `best` continues.
-  private static func start(for best: SurvivingCopy, in copies: [SurvivingCopy]) -> Start? {
-    var found: Start?
-    for (place, copy) in copies.enumerated() {
+  /// The newest intact snapshot, from any copy, that the log of `best` continues.
+  private static func start(for best: SurvivingReplica, in copies: [SurvivingReplica])
+    -> BaseSnapshot?
+  {
+    var found: BaseSnapshot?
+    for (index, copy) in copies.enumerated() {
       for file in copy.contents.snapshots {
         let position = file.descriptor.position
         guard position == best.last || best.contents.holds(position),
           found.map({ $0.file.descriptor.position.index < position.index }) ?? true
         else { continue }
-        found = Start(copy: place, file: file)
+        found = BaseSnapshot(copy: index, file: file)
       }
     }
     return found
   }
 
-  /// What was in force at `proven`, and every configuration after it.
+  /// The configuration in effect at `knownCommitted`, and all later ones.
   private static func configurations(
-    _ first: Membership?, _ entries: [Entry], _ proven: LogIndex
+    _ first: Membership?, _ entries: [Entry], _ knownCommitted: LogIndex
   ) -> [Membership] {
     var found = first.map { [$0] } ?? []
     for entry in entries {
       switch entry.payload {
       case .genesis(_, let membership), .membership(let membership):
-        if entry.index <= proven { found.removeAll() }
+        if entry.index <= knownCommitted { found.removeAll() }
         found.append(membership)
       case .termStart, .command, .address, .snapshotMark, .level: break
       }
@@ -204,27 +209,28 @@ extension RecoveryPlan {
   }
 }
 
-/// The best log behind its snapshot, its faulty slots filled from the other copies.
-private struct History {
+/// The entries of the best log after the base snapshot, with corrupt entries replaced from other
+/// copies.
+private struct RepairedLog {
   var entries: [Entry] = []
-  var fills: [RecoveryPlan.Fill] = []
-  var hole: LogPosition?
+  var repairs: [RecoveryPlan.RepairedEntry] = []
+  var firstLost: LogPosition?
 
-  init(from start: LogPosition?, _ best: SurvivingCopy, _ copies: [SurvivingCopy]) {
+  init(from start: LogPosition?, _ best: SurvivingReplica, _ copies: [SurvivingReplica]) {
     let first = start?.index ?? .zero
     guard best.last.index > first, best.last != start else { return }
     for slot in best.contents.slots where slot.position.index > first {
       switch slot {
       case .entry(let entry): entries.append(entry)
       case .faulty(let position):
-        guard let place = copies.firstIndex(where: { $0.entry(at: position) != nil }),
-          let entry = copies[place].entry(at: position)
+        guard let index = copies.firstIndex(where: { $0.entry(at: position) != nil }),
+          let entry = copies[index].entry(at: position)
         else {
-          hole = position
+          firstLost = position
           return
         }
         entries.append(entry)
-        fills.append(RecoveryPlan.Fill(position: position, copy: place))
+        repairs.append(RecoveryPlan.RepairedEntry(position: position, copy: index))
       }
     }
   }

@@ -22,10 +22,10 @@ package struct ReplayedState {
     _ file: SnapshotFile, in directory: String
   ) throws(CommandFailure) -> Store {
     do {
-      return try SnapshotLoading.load(
+      return try SnapshotLoader.load(
         file.path, on: PosixFileSystem(root: directory, access: .readOnly))
     } catch {
-      throw CommandFailure("\(directory)/\(file.path) cannot be loaded: \(error.sentence)")
+      throw CommandFailure("\(directory)/\(file.path) cannot be loaded: \(error.message)")
     }
   }
 }

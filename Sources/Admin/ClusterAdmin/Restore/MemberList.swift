@@ -10,7 +10,7 @@ package struct MemberList: Equatable {
     package let client: Endpoint
   }
 
-  /// Ascending by id; at least one.
+  /// The members, in ascending order of ID. Never empty.
   package let members: [Member]
 
   package init(_ text: String) throws(CommandFailure) {
@@ -44,7 +44,7 @@ package struct MemberList: Equatable {
     self.members = members.sorted { $0.id < $1.id }
   }
 
-  /// The same list always has the same text.
+  /// The canonical text form of the list.
   package var text: String {
     members.map { "\($0.id)=\($0.peer)/\($0.client)" }.joined(separator: ",")
   }

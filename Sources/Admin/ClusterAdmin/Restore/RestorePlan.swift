@@ -4,19 +4,20 @@ internal import KeyValueClient
 package import RaftTypes
 internal import WriteAheadLog
 
-/// The cluster that a snapshot becomes: a function of the snapshot, the members and the restore id,
-/// so that every node works it out for itself, on its own machine, and all come to the same.
+/// The identity and membership of a restored cluster. They are derived deterministically from the
+/// snapshot, the member list and the restore ID, so every node computes the same plan
+/// independently.
 ///
-/// Whatever differs, another file, another list of members, another id, gives other disk
-/// incarnations: nodes that were not restored together refuse each other.
+/// Any difference in these inputs yields different disk incarnations, so nodes that were not
+/// restored together reject each other.
 package struct RestorePlan: Equatable {
   package let descriptor: SnapshotDescriptor
 
-  /// Which cluster the restored one is.
+  /// How the restored cluster's ID is chosen.
   package enum Identity: Equatable {
-    /// The same one, in a later epoch; nil: the next.
+    /// The snapshot's cluster ID in a later epoch, by default the next one.
     case later(epoch: UInt64?)
-    /// Another one.
+    /// A new cluster ID.
     case new
   }
 
@@ -24,12 +25,12 @@ package struct RestorePlan: Equatable {
     _ snapshot: SnapshotDescriptor, _ members: MemberList, _ id: RestoreID, as identity: Identity
   ) throws(CommandFailure) {
     let old = snapshot.cluster
-    var mixture = Mixture(id.number)
+    var hasher = DeterministicHasher(id.number)
     for number in [
       old.number, old.epoch, snapshot.position.term.number, snapshot.position.index.number,
       snapshot.stateHash,
-    ] { mixture.add(number) }
-    for byte in members.text.utf8 { mixture.add(UInt64(byte)) }
+    ] { hasher.add(number) }
+    for byte in members.text.utf8 { hasher.add(UInt64(byte)) }
     let cluster: ClusterID
     switch identity {
     case .later(let epoch):
@@ -43,23 +44,24 @@ package struct RestorePlan: Equatable {
       guard next <= ClusterID.lastEpoch else {
         throw CommandFailure("--epoch must be at most \(ClusterID.lastEpoch)", status: .usage)
       }
-      cluster = ClusterID(old.number, epoch: next).with(epochID: mixture.drawn(for: 0))
+      cluster = ClusterID(old.number, epoch: next).with(epochID: hasher.derive(for: 0))
     case .new:
-      cluster = ClusterID(mixture.drawn(for: 0), epoch: 1)
+      cluster = ClusterID(hasher.derive(for: 0), epoch: 1)
     }
-    mixture.add(cluster.number)
-    mixture.add(cluster.epoch)
+    hasher.add(cluster.number)
+    hasher.add(cluster.epoch)
     descriptor = SnapshotDescriptor(
       position: snapshot.position, logTime: snapshot.logTime,
       membership: Membership(
         voters: members.members.map { member in
           Member(
-            id: NodeID(member.id), incarnation: DiskIncarnation(mixture.drawn(for: member.id)),
+            id: NodeID(member.id), incarnation: DiskIncarnation(hasher.derive(for: member.id)),
             peerAddress: member.peer.description, clientAddress: member.client.description)
         }), cluster: cluster, stateHash: snapshot.stateHash)
   }
 
-  /// The same for another state: the snapshot's, where revisions have moved on.
+  /// Returns the descriptor with a different state hash, for the state after its revision has been
+  /// advanced.
   func descriptor(of stateHash: UInt64) -> SnapshotDescriptor {
     SnapshotDescriptor(
       position: descriptor.position, logTime: descriptor.logTime,
@@ -75,22 +77,22 @@ package struct RestorePlan: Equatable {
   }
 }
 
-/// Numbers stirred into one, in order.
-private struct Mixture {
+/// An order-dependent hash of a sequence of numbers.
+private struct DeterministicHasher {
   private var state: UInt64
 
   init(_ seed: UInt64) { state = seed }
 
   mutating func add(_ number: UInt64) {
-    var dice = Dice(seed: state ^ number)
-    state = dice.next()
+    var random = SeededRandom(seed: state ^ number)
+    state = random.next()
   }
 
-  /// A number for `purpose`; draws do not change the mixture.
-  func drawn(for purpose: UInt64) -> UInt64 {
-    var mixture = self
-    mixture.add(purpose)
-    mixture.add(0x7175_6f69_6e21)
-    return mixture.state
+  /// Derives a value for `purpose` without changing the hasher's state.
+  func derive(for purpose: UInt64) -> UInt64 {
+    var hasher = self
+    hasher.add(purpose)
+    hasher.add(0x7175_6f69_6e21)
+    return hasher.state
   }
 }

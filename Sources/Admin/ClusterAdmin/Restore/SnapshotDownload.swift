@@ -9,11 +9,11 @@ internal import RaftTypes
 package struct SnapshotDownload {
   private let client: KeyValueClient
   private let request: SnapshotRequest
-  /// Which snapshot it is, as soon as that is known.
+  /// The snapshot's log position, once it is known.
   private var position: LogPosition?
   private let sources: [Endpoint]
-  private let target: SnapshotTarget
-  /// How long to go on without a byte.
+  private let target: StagedSnapshotFile
+  /// How long to keep retrying without receiving data.
   private let timeout: Duration
   private let monitor: any ProgressMonitor
   private var reached: UInt64 = 0
@@ -24,7 +24,7 @@ package struct SnapshotDownload {
   /// - Precondition: `sources` is not empty.
   package init(
     _ client: KeyValueClient, _ request: SnapshotRequest, from sources: [Endpoint],
-    to target: SnapshotTarget, timeout: Duration, monitor: any ProgressMonitor = SilentMonitor()
+    to target: StagedSnapshotFile, timeout: Duration, monitor: any ProgressMonitor = SilentMonitor()
   ) {
     precondition(!sources.isEmpty, "SnapshotDownload: nobody to ask")
     self.client = client
@@ -39,7 +39,7 @@ package struct SnapshotDownload {
   /// Returns when the file is complete.
   package mutating func run() async throws {
     defer { monitor.clear() }
-    if case .unwritten(let index, let reason) = request {
+    if case .fromMemory(let index, let reason) = request {
       return try await stream(from: index, because: reason)
     }
     var attempt = 0
@@ -82,7 +82,7 @@ package struct SnapshotDownload {
           guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
           try target.write(bytes, at: reached)
           reached += UInt64(bytes.count)
-          monitor.update(share: nil, "\(Figures.bytes(reached)) saved")
+          monitor.update(share: nil, "\(NumberFormat.bytes(reached)) saved")
         }
       } catch let error as ClientError {
         cause = error.message
@@ -110,7 +110,7 @@ package struct SnapshotDownload {
       size = part.size
       reached += UInt64(part.bytes.count)
       monitor.update(
-        share: Double(reached) / Double(max(1, part.size)), "\(Figures.bytes(reached)) saved")
+        share: Double(reached) / Double(max(1, part.size)), "\(NumberFormat.bytes(reached)) saved")
     }
   }
 }

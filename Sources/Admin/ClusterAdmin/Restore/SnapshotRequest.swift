@@ -6,17 +6,17 @@ package import RaftTypes
 /// Which snapshot to download: one that contains every write from before the request.
 package enum SnapshotRequest: Equatable {
   case exactly(LogPosition)
-  /// The newest, which must reach this entry: nobody has told its position.
+  /// The newest snapshot, which must include this entry. Used when its exact position is unknown.
   case newest(from: LogIndex)
-  /// The nodes have no disk space for one, so it must come from the memory of a node that has
-  /// applied this entry.
-  case unwritten(from: LogIndex, reason: String)
+  /// The nodes cannot write a snapshot to disk, so it is streamed from the memory of a node that
+  /// has applied this entry.
+  case fromMemory(from: LogIndex, reason: String)
 
   /// Has the leader write a snapshot, and waits until it is on the leader's disk.
   ///
   /// A request times out after a minute, and a state of many gigabytes takes longer to write. Then
   /// the leader's status shows when it is done.
-  package static func made(
+  package static func prepare(
     by client: KeyValueClient, within timeout: Duration, monitor: any ProgressMonitor
   ) async throws -> (request: SnapshotRequest, bytes: UInt64?) {
     let end = ContinuousClock.now + timeout
@@ -24,13 +24,13 @@ package enum SnapshotRequest: Equatable {
     let known = before.nodes.first { $0.id == before.leader }?.lastIndex ?? .zero
     let applied = before.nodes.map(\.appliedIndex).max() ?? .zero
     if let reason = diskProblem(in: before) {
-      return (.unwritten(from: applied, reason: reason), nil)
+      return (.fromMemory(from: applied, reason: reason), nil)
     }
     do throws(ClientError) {
-      let answer = try await client.takeSnapshot(ifUnknown: .fail)
-      return (.exactly(answer.position), answer.bytes)
+      let response = try await client.takeSnapshot(ifUnknown: .fail)
+      return (.exactly(response.position), response.bytes)
     } catch {
-      if error.code == .diskFull { return (.unwritten(from: applied, reason: error.message), nil) }
+      if error.code == .diskFull { return (.fromMemory(from: applied, reason: error.message), nil) }
       guard error.outcome == .unknown else { throw error }
     }
     defer { monitor.clear() }
@@ -40,16 +40,16 @@ package enum SnapshotRequest: Equatable {
         let leader = status.nodes.first(where: { $0.id == status.leader })
       {
         if leader.snapshotIndex > known { return (.newest(from: leader.snapshotIndex), nil) }
-        let failure = leader.remarks.first { $0 == NodeStatus.snapshotFailedRemark }
+        let failure = leader.remarks.first { $0 == NodeStatus.snapshotFailedWarning }
         if let reason = diskProblem(in: status) ?? failure.map({ "the leader \($0)" }) {
-          return (.unwritten(from: applied, reason: reason), nil)
+          return (.fromMemory(from: applied, reason: reason), nil)
         }
       }
       try? await Task.sleep(for: .milliseconds(500))
     }
     guard !monitor.isInterrupted else { throw CommandFailure("interrupted") }
     throw CommandFailure(
-      "no snapshot was written within \(Figures.seconds(timeout / .seconds(1))): see the leader's "
+      "no snapshot was written within \(NumberFormat.seconds(timeout / .seconds(1))): see the leader's "
         + "log, or raise --timeout", status: .unavailable)
   }
 
@@ -63,7 +63,7 @@ package enum SnapshotRequest: Equatable {
     guard !failing.isEmpty, !leader.canStore || voters.count(where: \.canStore) * 2 <= voters.count
     else { return nil }
     let disks = failing.map { node in
-      let isFull = node.remarks.contains(NodeStatus.diskFullRemark)
+      let isFull = node.remarks.contains(NodeStatus.diskFullWarning)
       return "the disk of node \(node.id.number) " + (isFull ? "is full" : "does not respond")
     }
     return "the nodes cannot write a snapshot: \(disks.joined(separator: ", ")); see kvctl status"

@@ -16,15 +16,15 @@ package enum MembershipPlan {
     case transfer(to: NodeID)
     case demote(NodeID)
     case remove(NodeID)
-    /// For a change that is in progress.
+    /// Wait for a change that is in progress.
     case wait
     case done
   }
 
   /// Voters are added before any is taken away, and leadership moves before its holder is demoted.
   /// Members that are `down` go first, so that the live ones stay a majority at every step.
-  func step(in view: MembershipAnswer, down: [NodeID] = []) -> Step {
-    let leaving = view.members.filter { !outlasts($0.id) }
+  func step(in view: MembershipResponse, down: [NodeID] = []) -> Step {
+    let leaving = view.members.filter { !retains($0.id) }
     let order = leaving.filter { down.contains($0.id) } + leaving.reversed()
     guard let leader = view.leader, view.isCommitted, !view.isJoint else { return .wait }
     switch self {
@@ -82,42 +82,43 @@ package enum MembershipPlan {
   ) async throws {
     let status = try await KeyValueClient(configuration).status()
     try check(status)
-    // Not the VIP or the given endpoints: those may move or be removed on the way.
+    // Prefer the retained nodes' own addresses: the VIP may move, and the given endpoints may be
+    // removed.
     var direct = configuration
     direct.endpoints =
-      status.nodes.filter { $0.reachable && outlasts($0.id) }
+      status.nodes.filter { $0.reachable && retains($0.id) }
       .compactMap { Endpoint($0.clientAddress)?.secured(as: configuration.endpoints[0]) }
       + configuration.endpoints
     let cluster = KeyValueClient(direct)
     let end = ContinuousClock.now + Limits.joinTimeout
-    var obstacle = "a membership change is in progress"
+    var blocker = "a membership change is in progress"
     while !monitor.isInterrupted, ContinuousClock.now < end {
       var done: String?
       do throws(ClientError) {
         let down = try await cluster.status().nodes.filter { !$0.canStore }.map(\.id)
         let next = step(in: try await cluster.members(), down: down)
         guard next != .done else { return }
-        done = try await take(next, in: cluster)
+        done = try await perform(next, in: cluster)
       } catch {
         guard error.retryable || error.outcome == .unknown || error.code == .transferFailed else {
           throw error
         }
-        obstacle = error.message
+        blocker = error.message
       }
       if let done { try report(done) } else { try await Task.sleep(for: .milliseconds(100)) }
     }
     throw CommandFailure(
-      "the membership change stopped early (\(obstacle)): repeat the command to finish")
+      "the membership change stopped early (\(blocker)): repeat the command to finish")
   }
 
-  private func outlasts(_ node: NodeID) -> Bool {
+  private func retains(_ node: NodeID) -> Bool {
     switch self {
     case .voters(let wanted): wanted.contains(node)
     case .trim(let last): node <= last
     }
   }
 
-  private func take(
+  private func perform(
     _ step: Step, in cluster: KeyValueClient
   ) async throws(ClientError) -> String? {
     switch step {
@@ -136,7 +137,7 @@ package enum MembershipPlan {
       guard let leader = try await cluster.members().leader, !wanted.contains(leader) else {
         return nil
       }
-      return try await take(.demote(leader), in: cluster)
+      return try await perform(.demote(leader), in: cluster)
     case .demote(let node):
       try await cluster.demoteMember(node)
       return "demoting node \(node.number)"

@@ -12,7 +12,7 @@ internal import WriteAheadLog
 /// Makes this machine's node the only voter of a new epoch, after the voters' site was lost. The
 /// other survivors then join it.
 package struct SitePromotion {
-  /// What a running survivor has said.
+  /// The address and last log position of a running survivor.
   struct Survivor: Equatable {
     let id: NodeID
     let address: String
@@ -22,7 +22,7 @@ package struct SitePromotion {
   package let plan: RecoveryPlan
   private let node: LocalNode
   private let survivors: [NodeID]
-  private let survey: MemberSurvey
+  private let survey: MemberLivenessSurvey
   private let others: [Survivor]
   private let dialer: Dialer
 
@@ -31,22 +31,22 @@ package struct SitePromotion {
   {
     (self.node, self.survivors) = (node, survivors)
     self.dialer = dialer
-    plan = try RecoveryPlan([SurvivingCopy(reading: node.data)])
-    try dialer.encrypt(asNodeWillIn: node.data)
+    plan = try RecoveryPlan([SurvivingReplica(reading: node.data)])
+    try dialer.encrypt(asStartingNodeIn: node.data)
     survey = try await plan.survey(dialer: dialer)
-    others = try Self.examine(survivors, survey, from: NodeID(node.id), plan)
+    others = try Self.validate(survivors, survey, from: NodeID(node.id), plan)
     try checkIsLatest(plan.kept)
   }
 
   /// Probes the members again, because the lost site may have returned while a prompt was waiting.
-  package func reexamine() async throws(CommandFailure) {
+  package func revalidate() async throws(CommandFailure) {
     let latest = try await plan.survey(dialer: dialer)
-    _ = try Self.examine(survivors, latest, from: NodeID(node.id), plan)
+    _ = try Self.validate(survivors, latest, from: NodeID(node.id), plan)
   }
 
-  /// The other survivors, if nothing speaks against a promotion.
-  static func examine(
-    _ survivors: [NodeID], _ survey: MemberSurvey, from own: NodeID, _ plan: RecoveryPlan
+  /// Checks that a promotion is safe, and returns the other survivors.
+  static func validate(
+    _ survivors: [NodeID], _ survey: MemberLivenessSurvey, from own: NodeID, _ plan: RecoveryPlan
   ) throws(CommandFailure) -> [Survivor] {
     let membership = plan.membership
     for response in survey.nodes {
@@ -74,7 +74,7 @@ package struct SitePromotion {
     }
     guard survey.inconclusive.isEmpty else {
       throw failure(
-        "\(survey.inconclusive.sentence); so the cluster may still have a leader. Stop every node "
+        "\(survey.inconclusive.message); so the cluster may still have a leader. Stop every node "
           + "of the lost site. If a survivor requires a login, pass --user. If one cannot verify "
           + "it without a leader, stop the survivors and use kvctl recover")
     }
@@ -119,7 +119,7 @@ package struct SitePromotion {
         + "\(Endpoint(best.address)?.host ?? best.address)")
   }
 
-  /// What would be kept.
+  /// Lines that describe which data the promotion would keep and which nodes are lost.
   package var summary: [String] {
     let lost = plan.membership.members.keys.filter { !survivors.contains($0) }
     let write = plan.entries.last { if case .command = $0.payload { true } else { false } }
@@ -131,8 +131,8 @@ package struct SitePromotion {
     ] + survey.probes.filter { lost.contains($0.member.id) }.map { "            \($0)" }
   }
 
-  /// Begins the new epoch.
-  /// - Returns: what to tell the operator.
+  /// Starts the new epoch.
+  /// - Returns: instructions for the operator.
   package func run() async throws -> [String] {
     let isService = node.isInstalled && ServiceManager.isPresent
     if isService { try await ServiceManager.stop() }
@@ -146,17 +146,18 @@ package struct SitePromotion {
     if !isService { lines.append("restart the node") }
     for other in others {
       let entry =
-        try node.folder.isMade
-        ? node.folder.makeToken(for: other.id.number, at: address, Date()).text : address
+        try node.certificateDirectory.hasCA
+        ? node.certificateDirectory.makeToken(for: other.id.number, at: address, Date()).text
+        : address
       lines += ["on node \(other.id.number):", "  kvctl setup --join \(entry) --reset"]
     }
     return lines
   }
 
   private func rewrite() throws(CommandFailure) {
-    let lock = try StoppedNodes.lock(node.data)
+    let lock = try OfflineNodeOperations.lock(node.data)
     defer { withExtendedLifetime(lock) {} }
-    let final = try RecoveryPlan([SurvivingCopy(reading: node.data)])
+    let final = try RecoveryPlan([SurvivingReplica(reading: node.data)])
     guard final.kept == plan.kept, final.cluster == plan.cluster else {
       throw Self.failure(
         """
@@ -165,6 +166,6 @@ package struct SitePromotion {
         """
       )
     }
-    try RecoveryApplication(final, ReplayedState(final), keeping: nil).run()
+    try RecoveryExecutor(final, ReplayedState(final), keeping: nil).run()
   }
 }

@@ -4,65 +4,64 @@ internal import Glibc
 internal import LinuxNetwork
 package import NetworkTypes
 
-/// Asks a segment again and again who has an address, and tells what it hears.
+/// Repeatedly probes a network segment for the holder of an IP address, and reports changes.
 package struct AddressObserver {
-  /// Between two questions.
-  static let beat = TimeSpan.milliseconds(10)
+  static let probeInterval = TimeSpan.milliseconds(10)
 
-  private let segment: Segment
-  package private(set) var record = SegmentRecord()
+  private let segment: NeighborDiscoverySocket
+  package private(set) var record = AddressHolderTracker()
 
   package init(_ address: IPAddress, on interface: String) throws(CommandFailure) {
-    do throws(NetworkFault) {
-      segment = try Segment(for: address, on: try NetworkInterface.named(interface))
+    do throws(NetworkError) {
+      segment = try NeighborDiscoverySocket(for: address, on: try NetworkInterface.named(interface))
     } catch {
       throw CommandFailure("cannot observe \(address) on \(interface): \(error)")
     }
   }
 
-  /// Until `deadline`, or until somebody ends it by a signal.
+  /// Observes until `deadline` or an interruption.
   package mutating func run(
     until deadline: Instant, _ monitor: some ProgressMonitor,
-    tell: (SegmentRecord.Finding) throws -> Void
+    report: (AddressHolderTracker.Observation) throws -> Void
   ) throws {
     var next = BootClock.now()
     while !monitor.isInterrupted {
       let now = BootClock.now()
       guard now < deadline else { break }
       if now >= next {
-        // A missed question is not made up for, because an answer belongs to the last one.
-        next = now + Self.beat
-        record.asked()
-        try ask()
+        // Missed probes are skipped, because each response is attributed to the latest probe.
+        next = now + Self.probeInterval
+        record.recordProbe()
+        try sendProbe()
       }
       var interest = pollfd(fd: segment.descriptor, events: Int16(POLLIN), revents: 0)
       let rest = next.since(BootClock.now()).nanoseconds
       guard poll(&interest, 1, Int32(rest / 1_000_000 + 1)) > 0 else { continue }
-      for finding in try listen() { try tell(finding) }
+      for observation in try receive() { try report(observation) }
     }
-    for finding in record.end(at: BootClock.now()) { try tell(finding) }
+    for observation in record.end(at: BootClock.now()) { try report(observation) }
   }
 
-  private func ask() throws(CommandFailure) {
-    do throws(NetworkFault) { try segment.probe() } catch {
+  private func sendProbe() throws(CommandFailure) {
+    do throws(NetworkError) { try segment.probe() } catch {
       throw CommandFailure("cannot send probes on \(segment.interface.name): \(error)")
     }
   }
 
-  private mutating func listen() throws(CommandFailure) -> [SegmentRecord.Finding] {
-    let events: [SegmentEvent]
-    do throws(NetworkFault) { events = try segment.receive() } catch {
+  private mutating func receive() throws(CommandFailure) -> [AddressHolderTracker.Observation] {
+    let events: [NeighborEvent]
+    do throws(NetworkError) { events = try segment.receive() } catch {
       throw CommandFailure("cannot listen on \(segment.interface.name): \(error)")
     }
     let now = BootClock.now()
-    var findings: [SegmentRecord.Finding] = []
+    var observations: [AddressHolderTracker.Observation] = []
     for event in events {
       switch event {
       case .claimed(let holder):
-        findings += record.heard(holder, isAnswer: false, at: now)
-      case .probed, .asked: break
+        observations += record.recordClaim(holder, isResponse: false, at: now)
+      case .probed, .requested: break
       }
     }
-    return findings
+    return observations
   }
 }

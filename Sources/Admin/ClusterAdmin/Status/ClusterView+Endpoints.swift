@@ -2,25 +2,26 @@ internal import ClientProtocol
 package import KeyValueClient
 package import RaftTypes
 
-// Nodes tell each other addresses that mean something in their own network. Seen from another
-// machine `0.0.0.0:7379` or `127.0.0.1:7381` leads to whoever listens here, and one behind a
-// forwarded port leads nowhere.
+// Advertised addresses are valid only in the nodes' own network. From another machine,
+// `0.0.0.0:7379` or `127.0.0.1:7381` reaches a local process, and an address behind a forwarded
+// port is unreachable.
 extension ClusterView {
-  /// Where a node is reached from here: at the address that it tells, once it answers there itself,
-  /// else where it answered before.
+  /// Returns an endpoint that reaches the node from here: its advertised address if that node
+  /// responds there, otherwise the endpoint at which it responded earlier.
   package func endpoint(of id: NodeID, within timeout: Duration, dialer: Dialer) async -> Endpoint?
   {
     if let node = status.nodes.first(where: { $0.id == id }),
-      let told = Endpoint(node.clientAddress)?.secured(as: asked[0].endpoint)
+      let advertised = Endpoint(node.clientAddress)?.secured(as: queried[0].endpoint)
     {
-      let client = dialer.client(told, within: timeout)
+      let client = dialer.client(advertised, within: timeout)
       defer { client.close() }
-      if let answer = try? await client.node(), isSame(answer, node) { return told }
+      if let response = try? await client.node(), isSame(response, node) { return advertised }
     }
-    return asked.first { $0.node == id }?.endpoint
+    return queried.first { $0.node == id }?.endpoint
   }
 
-  /// Where the leader is reached, then the other nodes; whatever answered when that is nowhere.
+  /// Returns the nodes' reachable endpoints, leader first. Falls back to the endpoints that
+  /// responded earlier.
   package func endpoints(within timeout: Duration, dialer: Dialer) async -> [Endpoint] {
     let nodes = status.nodes.map(\.id)
     let found = await withTaskGroup(of: (NodeID, Endpoint?).self) { group in
@@ -31,12 +32,12 @@ extension ClusterView {
     }
     let order = nodes.filter { $0 == status.leader } + nodes.filter { $0 != status.leader }
     let endpoints = order.compactMap { found[$0] }
-    return endpoints.isEmpty ? asked.map(\.endpoint) : endpoints
+    return endpoints.isEmpty ? queried.map(\.endpoint) : endpoints
   }
 
-  private func isSame(_ answer: NodeAnswer, _ node: NodeStatus) -> Bool {
-    answer.id == node.id && answer.cluster == status.cluster
-      // What is known of one that the others do not reach may be old.
-      && (answer.pid == node.pid || !node.reachable)
+  private func isSame(_ response: NodeInfoResponse, _ node: NodeStatus) -> Bool {
+    response.id == node.id && response.cluster == status.cluster
+      // The reported PID of a node that its peers cannot reach may be stale.
+      && (response.pid == node.pid || !node.reachable)
   }
 }

@@ -10,8 +10,9 @@ package import WriteAheadLog
 package struct BackedUpState: Sendable {
   package let store: Store
   package let descriptor: SnapshotDescriptor
-  /// Where the original cluster may still run: this state's members and the newest in the backups.
-  package let knownMembers: [MemberPlace]
+  /// The members at which the original cluster may still be running: those of this state and the
+  /// newest in the backups.
+  package let knownMembers: [MemberEndpoints]
 
   /// - Parameters:
   ///   - time: nil for the newest state.
@@ -38,14 +39,15 @@ package struct BackedUpState: Sendable {
         """,
         status: .usage)
     }
-    do throws(LogFault) { (store, descriptor) = (try source.load(), source.descriptor) } catch {
+    do throws(LogError) { (store, descriptor) = (try source.load(), source.descriptor) } catch {
       throw SnapshotSource.failure(error, path)
     }
     knownMembers = descriptor.membership.members.values.map(\.place)
   }
 
-  /// What a restore tells an operator whose node has these `backup.to` and `backup.command`. The
-  /// settings were lost with the old machines, and nothing else shows that before the next loss.
+  /// The warning to print after a restore unless `backup.to` and `backup.command` are both set.
+  /// These settings were lost with the old machines, which would otherwise go unnoticed until the
+  /// next data loss.
   package static func offSiteWarning(directory: String?, command: String?) -> String? {
     guard directory == nil || command == nil else { return nil }
     let keys = directory == nil ? "backup.to and backup.command" : "backup.command"
@@ -53,7 +55,8 @@ package struct BackedUpState: Sendable {
       + "old nodes' settings: set \(keys) in a node's configuration (see BACKUPS.md)"
   }
 
-  /// The time in milliseconds, because a backup does not know which epochs came after it.
+  /// The epoch for the restored cluster. It is based on the current time in milliseconds, because a
+  /// backup does not record which epochs followed it.
   package var nextEpoch: UInt64 {
     max(descriptor.cluster.epoch + 1, UInt64(Date().timeIntervalSince1970 * 1000))
   }
@@ -62,7 +65,7 @@ package struct BackedUpState: Sendable {
   /// voter until the other `founders` have caught up, because a node without a log cannot vote.
   package func format(
     _ files: some FileSystem, as node: Member, among founders: Membership
-  ) throws(LogFault) {
+  ) throws(LogError) {
     let members = founders.members.map { ($0.0, $0.1.with($0.0 == node.id ? .none : .promotion)) }
     let membership = Membership(members: SortedMap(members), voters: [node.id])
     var state = store
@@ -81,9 +84,9 @@ extension Store {
   package func format(
     _ files: some FileSystem, _ identity: DiskIdentity, _ descriptor: SnapshotDescriptor,
     _ options: LogOptions = LogOptions()
-  ) throws(LogFault) {
+  ) throws(LogError) {
     try WriteAheadLog.format(files, identity, from: descriptor, options) {
-      writer throws(LogFault) in
+      writer throws(LogError) in
       for chunk in SnapshotEncoder(view()) { try writer.append(chunk[...]) }
     }
   }

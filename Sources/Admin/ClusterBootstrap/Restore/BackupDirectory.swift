@@ -8,10 +8,10 @@ package import PosixStorage
 package import RaftTypes
 internal import WriteAheadLog
 
-/// Point-in-time recovery: builds the state of one second from a backup directory.
+/// Point-in-time recovery: rebuilds the state as of a given second from a backup directory.
 package struct BackupDirectory {
   /// A store and its position in the log.
-  package typealias State = BackupReader<PosixFileSystem>.State
+  package typealias State = BackupReader<PosixFileSystem>.RestoredState
   private typealias Reader = BackupReader<PosixFileSystem>
 
   private let directory: String
@@ -51,7 +51,8 @@ package struct BackupDirectory {
         "\(end): \(missing). Add them, or accept the loss with --at '\(known.utc)' (with "
           + "--prefix, an earlier time); nothing was changed")
     }
-    // Their last second is known in part: enough to look at, not enough to overwrite keys with.
+    // The last second of the backups may be incomplete, which is acceptable for inspection but not
+    // for overwriting keys.
     guard !overwritesKeys, at.second == known.second else {
       let cause = missing ?? "\(directory) shows no evidence that later backups were made"
       let newest = missing == nil ? ", or leave out --at for the newest state" : ""
@@ -66,16 +67,16 @@ package struct BackupDirectory {
     try Reader(files).newestMemberships(of: cluster)
   }
 
-  private func read(overwritesKeys: Bool) async throws -> Reader.State {
+  private func read(overwritesKeys: Bool) async throws -> Reader.RestoredState {
     guard try Paths.exists(directory), FileKind.of(directory) == .directory else {
       throw CommandFailure(
         "\(directory) is not a directory; to restore a single snapshot, use kvctl snapshot restore",
         status: .usage)
     }
     let reader = try await open(try choose(maySkip: !overwritesKeys))
-    let state: Reader.State
-    do throws(Reader.Fault) { state = try reader.state(at: at, load: load) } catch {
-      throw CommandFailure(sentence(error))
+    let state: Reader.RestoredState
+    do throws(Reader.RestoreError) { state = try reader.state(at: at, load: load) } catch {
+      throw CommandFailure(message(error))
     }
     let epoch = state.descriptor.cluster
     guard let earlier = reader.earlierEpoch(outliving: epoch) else { return state }
@@ -126,7 +127,7 @@ package struct BackupDirectory {
 
   /// Nil unless a cluster's backups prove that it has nothing to restore.
   private func reasonToSkip(_ reader: Reader) -> String? {
-    do throws(Reader.Fault) {
+    do throws(Reader.RestoreError) {
       let state = try reader.state(at: at, load: load)
       let isUnused = state.store.isUnused && state.missingUntil == nil
       return isUnused && !state.hasLaterEpoch ? "had never stored a key" : nil
@@ -144,8 +145,8 @@ package struct BackupDirectory {
     let deadline = min(time_t(clamping: at.second), time(nil)) + Backups.Limits.logSeconds + 3
     var isWaiting = false
     // A node whose last heartbeat is long past is not going to write another.
-    let lastSign = time_t(clamping: reader.lastHeartbeat?.second ?? 0)
-    let isRunning = reader.lastHeartbeat == nil || time(nil) - lastSign < 120
+    let lastHeartbeatTime = time_t(clamping: reader.lastHeartbeat?.second ?? 0)
+    let isRunning = reader.lastHeartbeat == nil || time(nil) - lastHeartbeatTime < 120
     while isRunning, reader.lastHeartbeat?.second ?? 0 <= at.second, time(nil) < deadline {
       if !isWaiting { monitor.warn("waiting for the node to back up its log through \(at.utc)") }
       isWaiting = true
@@ -155,7 +156,7 @@ package struct BackupDirectory {
     return reader
   }
 
-  private func sentence(_ error: Reader.Fault) -> String {
+  private func message(_ error: Reader.RestoreError) -> String {
     switch error {
     case .empty:
       "\(directory) contains no readable snapshot; specify the directory configured as backup.to"
@@ -184,7 +185,7 @@ extension Store {
     let accounts = rights(for: .cluster)
     let names = accounts.users.map(\.name) + accounts.roles.map(\.name)
     return revision == Store().revision && services.entries.isEmpty
-      && names.allSatisfy { $0 == RightsChange.root }
+      && names.allSatisfy { $0 == AuthChange.root }
   }
 }
 

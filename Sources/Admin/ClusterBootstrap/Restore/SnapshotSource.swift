@@ -8,19 +8,19 @@ package import Replica
 internal import SystemPackage
 package import WriteAheadLog
 
-/// A snapshot file anywhere on this machine, in the format of a node's own.
+/// A snapshot file at any local path, in the same format as a node's snapshots.
 package struct SnapshotSource {
   package let path: String
   package let files: PosixFileSystem
   /// The file's name in `files`.
   package let name: String
   package let descriptor: SnapshotDescriptor
-  /// Bytes of the file.
+  /// The file's size in bytes.
   package let size: Int
   private let monitor: any ProgressMonitor
 
-  /// Opens it and reads its header. What cannot be opened, or is no snapshot, ends with the status
-  /// of wrong usage; a snapshot whose header is damaged with that of a failure.
+  /// Opens the file and reads its header. An unreadable or non-snapshot file throws with status
+  /// `usage`, and a corrupt header with status `failed`.
   package init(_ path: String, monitor: any ProgressMonitor = SilentMonitor())
     throws(CommandFailure)
   {
@@ -31,12 +31,12 @@ package struct SnapshotSource {
       throw CommandFailure("\(path) is a directory: specify a snapshot file in it", status: .usage)
     }
     let kind = FileKind.of(absolute.string)
-    guard kind != .stream, kind != .nothing || path != "-" else {
+    guard kind != .stream, kind != .missing || path != "-" else {
       throw CommandFailure(
         "\(path) is not a regular file: save the snapshot to a file first", status: .usage)
     }
     name = absolute.lastComponent?.string ?? ""
-    // The other files of a backup directory have a snapshot's frame.
+    // Other backup files use the same framing as snapshots, so reject them by name.
     if let kind = BackupFile(name: name)?.kind, kind != .snapshot {
       throw CommandFailure(
         "\(path) is a backup's \(kind.rawValue) file, not a snapshot: check its directory with "
@@ -44,7 +44,7 @@ package struct SnapshotSource {
     }
     files = PosixFileSystem(
       root: absolute.removingLastComponent().string, access: .readOnly)
-    do throws(LogFault) {
+    do throws(LogError) {
       let reader = try SnapshotReader(files, path: name)
       descriptor = reader.descriptor
       size = reader.size
@@ -61,7 +61,7 @@ package struct SnapshotSource {
       return
     }
     let files = PosixFileSystem(root: absolute.removingLastComponent().string, access: .readOnly)
-    // It is a bbolt database, whose magic number follows the first page's header.
+    // An etcd snapshot is a bbolt database, whose magic number follows the first page's header.
     guard (try? files.open(name).read(4, at: 16)) == [0xed, 0xda, 0x0c, 0xed] else { return }
     throw CommandFailure(
       "\(path) is a snapshot of etcd, not of Quoin. To import its keys, restore it with `etcdutl "
@@ -69,39 +69,40 @@ package struct SnapshotSource {
         + "HOST:2379`", status: .usage)
   }
 
-  /// Checks every byte, those too that only stand in for others.
-  package func check() throws(LogFault) { try SnapshotReader(files, path: name).verify() }
+  /// Verifies every byte of the file, including redundant data.
+  package func check() throws(LogError) { try SnapshotReader(files, path: name).verify() }
 
-  /// Reads the state, checks it and every byte of it.
-  package func load() throws(LogFault) -> Store {
+  /// Loads the store, verifying the checksums and the state hash.
+  package func load() throws(LogError) -> Store {
     defer { monitor.clear() }
     var reader = try SnapshotReader(files, path: name)
     var decoder = SnapshotDecoder()
     var read: UInt64 = 0
     while let chunk = try reader.next() {
-      do throws(SnapshotFault) {
+      do throws(SnapshotError) {
         try decoder.consume(chunk[...])
       } catch {
-        throw damaged(SnapshotLoading.Fault.content(error).sentence)
+        throw damaged(SnapshotLoader.LoadError.content(error).message)
       }
       read += UInt64(chunk.count)
-      monitor.update(share: nil, "read \(Figures.bytes(read)) of snapshot data")
+      monitor.update(share: nil, "read \(NumberFormat.bytes(read)) of snapshot data")
     }
-    do throws(SnapshotFault) {
+    do throws(SnapshotError) {
       return try decoder.finish(stateHash: descriptor.stateHash)
     } catch {
-      throw damaged(SnapshotLoading.Fault.content(error).sentence)
+      throw damaged(SnapshotLoader.LoadError.content(error).message)
     }
   }
 
-  private func damaged(_ finding: String) -> LogFault {
+  private func damaged(_ reason: String) -> LogError {
     .damaged(
-      Damage(path: name, offset: 0, finding: finding, remedy: "use another copy of the snapshot"))
+      CorruptionReport(
+        path: name, offset: 0, finding: reason, remedy: "use another copy of the snapshot"))
   }
 
-  /// What went wrong with the file at `path`, for people.
-  package static func failure(_ fault: LogFault, _ path: String) -> CommandFailure {
-    switch fault {
+  /// Converts an error reading the snapshot at `path` into a user-facing failure.
+  package static func failure(_ error: LogError, _ path: String) -> CommandFailure {
+    switch error {
     case .damaged(let damage) where damage.finding == "no snapshot begins here":
       CommandFailure("\(path) is not a snapshot file", status: .usage)
     case .damaged(let damage):
@@ -115,20 +116,20 @@ package struct SnapshotSource {
           + "version that wrote it", status: .usage)
     case .file(.notFound): CommandFailure("\(path) does not exist", status: .usage)
     case .file, .poisoned, .diskFull, .foreign, .alreadyFormatted:
-      CommandFailure("\(path): \(fault)", status: .usage)
+      CommandFailure("\(path): \(error)", status: .usage)
     }
   }
 }
 
-extension SnapshotLoading.Fault {
-  /// For people.
-  package var sentence: String {
+extension SnapshotLoader.LoadError {
+  /// A user-facing description of the error.
+  package var message: String {
     switch self {
-    case .file(let fault): "\(fault)"
+    case .file(let error): "\(error)"
     case .content(.hashMismatch(let expected, let actual)):
       "its state has the hash \(String(actual, radix: 16)) instead of "
         + "\(String(expected, radix: 16)), so it is corrupt"
-    case .content(let fault): "its content is invalid: \(fault)"
+    case .content(let error): "its content is invalid: \(error)"
     }
   }
 }

@@ -12,7 +12,7 @@ package struct EtcdImport: Sendable {
   private let monitor: any ProgressMonitor
   /// All of etcd's changes up to this revision have been written.
   private var revision: UInt64 = 0
-  private var followed = 0
+  private var replicatedChanges = 0
   /// `LeaseMirror.losses` when the last complete pass began.
   private var repairedLosses = 0
   /// Keys that only the destination has, as last reported.
@@ -43,14 +43,14 @@ package struct EtcdImport: Sendable {
       newest = try await source.page(from: [0], at: 0, limit: 1).revision
     } catch {
       guard error.code == .badRequest else { throw Self.unreachable(endpoint, error) }
-      let advice =
+      let hint =
         login == nil
         ? "If etcd has authentication enabled, specify --etcd-user; for TLS, specify --etcd-cacert"
         : "The user in --etcd-user needs read permission for every key"
       throw CommandFailure(
-        "etcd at \(endpoint) rejected the request to read all keys. \(advice)", status: .usage)
+        "etcd at \(endpoint) rejected the request to read all keys. \(hint)", status: .usage)
     }
-    // An etcd that nobody has written to is the wrong one, or has lost its data.
+    // An etcd that was never written to is probably the wrong one or has lost its data.
     if prunes, newest <= 1 {
       var keys = client.range(RangeQuery(range: .all)).makeAsyncIterator()
       guard try await keys.next() == nil else {
@@ -59,7 +59,7 @@ package struct EtcdImport: Sendable {
             + "cluster; check --from-etcd; nothing was changed", status: .usage)
       }
     }
-    let keepsOrigins = try await client.status().level >= Level(4)
+    let keepsOrigins = try await client.status().level >= FeatureLevel(4)
     writer = ImportWriter(
       client: client, leases: LeaseMirror(source, client, replacesConflicts: prunes),
       keepsOrigins: keepsOrigins)
@@ -79,10 +79,10 @@ package struct EtcdImport: Sendable {
       cause: error.cause)
   }
 
-  /// A round number, and so far ahead that etcd does not get there while it is followed.
-  private static func revision(above etcds: UInt64) -> Revision {
+  /// Returns a round revision far enough ahead that etcd cannot reach it during replication.
+  private static func revision(above sourceRevision: UInt64) -> Revision {
     let step = Limits.revisionGap
-    return Revision((min(etcds, .max / 2) / step + 2) * step)
+    return Revision((min(sourceRevision, .max / 2) / step + 2) * step)
   }
 
   /// Copies all keys and leases. Returns only after a comparison has found nothing missing.
@@ -117,7 +117,8 @@ package struct EtcdImport: Sendable {
     }
     guard following else { return }
     try report(
-      "replicated \(Figures.grouped(followed)) changes; up to date with etcd revision \(revision)")
+      "replicated \(NumberFormat.grouped(replicatedChanges)) changes; up to date with etcd revision \(revision)"
+    )
   }
 
   // MARK: Copying
@@ -129,18 +130,18 @@ package struct EtcdImport: Sendable {
     let (pass, isComplete) = try await reconcile(isVerifying: false, isInterruptible: true)
     guard isComplete else {
       throw CommandFailure(
-        "interrupted after \(Figures.counted(pass.copied, "key")); repeat the import")
+        "interrupted after \(NumberFormat.counted(pass.copied, "key")); repeat the import")
     }
-    try report("copied \(Figures.counted(pass.copied, "key")) as of etcd revision \(revision)")
+    try report("copied \(NumberFormat.counted(pass.copied, "key")) as of etcd revision \(revision)")
     try reportExtras(of: pass, report)
     try Self.checkSizes(pass)
   }
 
   private mutating func reconcile(
     isVerifying: Bool, isInterruptible: Bool
-  ) async throws -> (pass: Reconciliation, isComplete: Bool) {
+  ) async throws -> (pass: ReconciliationPass, isComplete: Bool) {
     let losses = await leases.losses
-    var pass = Reconciliation(
+    var pass = ReconciliationPass(
       source, at: revision, to: writer, prunes: prunes, isVerifying: isVerifying, monitor: monitor)
     let isComplete = try await pass.run { [monitor] in isInterruptible && monitor.isInterrupted }
     if isComplete { repairedLosses = losses }
@@ -148,11 +149,11 @@ package struct EtcdImport: Sendable {
   }
 
   private mutating func reportExtras(
-    of pass: Reconciliation, _ report: (String) throws -> Void
+    of pass: ReconciliationPass, _ report: (String) throws -> Void
   ) throws {
     defer { reportedExtras = pass.extra.count }
     guard pass.extra.count > 0 else { return }
-    let keys = "\(Figures.counted(pass.extra.count, "key")) that etcd does not have"
+    let keys = "\(NumberFormat.counted(pass.extra.count, "key")) that etcd does not have"
     if prunes {
       try report("deleted \(keys): \(pass.extra.text)")
     } else if pass.extra.count != reportedExtras {
@@ -162,10 +163,10 @@ package struct EtcdImport: Sendable {
   }
 
   /// Fails if a key was skipped. The others are copied first, so that one run names all of them.
-  private static func checkSizes(_ pass: Reconciliation) throws(CommandFailure) {
+  private static func checkSizes(_ pass: ReconciliationPass) throws(CommandFailure) {
     guard pass.oversized > 0 else { return }
     throw CommandFailure(
-      "the copy is incomplete: skipped \(Figures.counted(pass.oversized, "key")) over the size "
+      "the copy is incomplete: skipped \(NumberFormat.counted(pass.oversized, "key")) over the size "
         + "limits; shorten or delete each in etcd, and repeat the import")
   }
 
@@ -190,10 +191,11 @@ package struct EtcdImport: Sendable {
     monitor.clear()
   }
 
-  /// The repair of a lost lease resets the keys to `revision`, so it needs a new watch afterwards.
+  /// Replicates until a copied lease is lost. The repair resets the keys to `revision`, so a new
+  /// watch is needed afterwards.
   private mutating func replicateUntilLeaseIsLost() async throws {
     var listing = ContinuousClock.now
-    try await ChangeBuffer.reading(source, after: revision) { buffer in
+    try await EtcdWatchBuffer.reading(source, after: revision) { buffer in
       // However often leases are lost, changes are applied between repairs.
       let earliestRepair = ContinuousClock.now + Limits.leaseListing
       while !monitor.isInterrupted {
@@ -208,7 +210,7 @@ package struct EtcdImport: Sendable {
     }
   }
 
-  /// Copies the changes that etcd has had until now and that `follow` has not reached.
+  /// Copies the remaining changes up to etcd's current revision.
   private mutating func catchUp() async throws {
     let target = try await source.revision()
     monitor.warn("finishing at etcd revision \(target); press Ctrl-C again to abort")
@@ -216,20 +218,21 @@ package struct EtcdImport: Sendable {
     monitor.clear()
   }
 
-  private mutating func apply(_ batch: ChangeBuffer.Batch) async throws {
-    // The verification fails if such a key still exists at the end.
+  private mutating func apply(_ batch: EtcdWatchBuffer.Batch) async throws {
+    // Oversized keys are skipped. Verification fails if one still exists at the end.
     for case .put(let item) in batch.changes {
       if let rejection = item.rejection { monitor.warn("skipped \(rejection)") }
     }
     try await writer.write(batch.changes)
-    followed += batch.changes.count
+    replicatedChanges += batch.changes.count
     revision = max(revision, batch.revision)
-    monitor.update(share: nil, "\(Figures.grouped(followed)) changes, to revision \(revision)")
+    monitor.update(
+      share: nil, "\(NumberFormat.grouped(replicatedChanges)) changes, to revision \(revision)")
   }
 
   private static func readChanges(
     of source: EtcdSource, after start: UInt64, through target: UInt64,
-    _ body: (ChangeBuffer.Batch) async throws -> Void
+    _ body: (EtcdWatchBuffer.Batch) async throws -> Void
   ) async throws {
     guard start <= target else {
       throw CommandFailure(
@@ -237,7 +240,7 @@ package struct EtcdImport: Sendable {
           + "check --from-etcd, and repeat the import")
     }
     guard start < target else { return }
-    try await ChangeBuffer.reading(source, after: start) { buffer in
+    try await EtcdWatchBuffer.reading(source, after: start) { buffer in
       var (reached, deadline) = (start, ContinuousClock.now + Limits.watchStall)
       while reached < target {
         if let batch = try await buffer.next() {
@@ -279,7 +282,8 @@ package struct EtcdImport: Sendable {
       } else {
         let count = await leases.count
         return try report(
-          "verified \(Figures.counted(pass.copied, "key")) and \(Figures.counted(count, "lease"))")
+          "verified \(NumberFormat.counted(pass.copied, "key")) and \(NumberFormat.counted(count, "lease"))"
+        )
       }
     }
     throw CommandFailure(
@@ -287,12 +291,12 @@ package struct EtcdImport: Sendable {
         + "cluster is healthy and that no other client writes to it, and repeat the import")
   }
 
-  /// Fails if etcd has changed since `revision`, except by the end of leases. Those do end while
-  /// their holders are stopped, and their copies expire in the same way.
+  /// Throws if etcd has changed since `revision`, other than by lease expiry. Leases expire while
+  /// their holders are stopped, and so do their copies.
   private func checkNoLaterWrites() async throws {
     let newest = try await source.revision()
     let failure = CommandFailure(
-      "etcd is \(Figures.counted(newest - min(newest, revision), "revision")) ahead: a client is "
+      "etcd is \(NumberFormat.counted(newest - min(newest, revision), "revision")) ahead: a client is "
         + "still writing to it; stop that client, and repeat the import")
     try await Self.readChanges(of: source, after: revision, through: newest) { batch in
       let isExpiry = try await batch.changes.concurrentMap { [source, writer] change -> Bool in

@@ -8,7 +8,7 @@ internal import RaftTypes
 struct ImportWriter: Sendable {
   let client: KeyValueClient
   let leases: LeaseMirror
-  /// Whether the cluster's level lets keys keep their create revisions and versions.
+  /// Whether the cluster's feature level allows preserving create revisions and versions.
   let keepsOrigins: Bool
 
   /// Whether writing `item` over `present` would change nothing but the modification revision.
@@ -25,7 +25,7 @@ struct ImportWriter: Sendable {
   /// source has since deleted or overwritten the key of such a put.
   /// - Returns: the keys of the puts whose lease has ended.
   @discardableResult
-  func write(_ changes: [EtcdChanges.Change]) async throws -> [Bytes] {
+  func write(_ changes: [EtcdWatchStream.Change]) async throws -> [Bytes] {
     var rest = changes.map(translate).filter { $0.rejection() == nil }[...]
     var ended = try await leases.grantMissing(rest.compactMap(\.lease))
     var (skipped, failures) = ([Bytes](), 0)
@@ -60,7 +60,7 @@ struct ImportWriter: Sendable {
         + "cluster's latency with kvctl status, and repeat the import", status: .unavailable)
   }
 
-  private func translate(_ change: EtcdChanges.Change) -> WriteBatch.Write {
+  private func translate(_ change: EtcdWatchStream.Change) -> WriteBatch.Write {
     switch change {
     case .delete(let key): WriteBatch.Write(key: key, value: nil)
     case .put(let item):
@@ -78,6 +78,6 @@ struct ImportWriter: Sendable {
 extension EtcdSource.Item {
   var leaseID: LeaseID? { lease == 0 ? nil : LeaseID(lease) }
 
-  /// Why no cluster accepts the key; nil if it is within `SizeLimits`.
+  /// An error message if the item exceeds `SizeLimits`, or nil otherwise.
   var rejection: String? { WriteBatch.Write(key: key, value: value).rejection() }
 }

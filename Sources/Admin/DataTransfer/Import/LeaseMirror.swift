@@ -8,7 +8,7 @@ internal import KeyValueClient
 /// Only `renewContinuously` may run concurrently with other calls. In particular, keys must not be
 /// written during `synchronize`, which could revoke an ID that the source has just granted again.
 actor LeaseMirror {
-  private struct Copy {
+  private struct MirroredLease {
     let seconds: UInt64
     /// Distinguishes successive copies with one ID.
     let generation: Int
@@ -21,9 +21,10 @@ actor LeaseMirror {
   private let source: EtcdSource
   private let client: KeyValueClient
   private let replacesConflicts: Bool
-  private var copies: [LeaseID: Copy] = [:]
+  private var copies: [LeaseID: MirroredLease] = [:]
   private var generations = 0
-  /// Counts the copies that expired or were replaced. Each may have taken live keys with it.
+  /// The number of lease copies that expired or were replaced. Each may have deleted keys that
+  /// still exist in the source.
   private(set) var losses = 0
 
   /// - Parameter replacesConflicts: revokes a different lease that has the ID of a source lease.
@@ -45,8 +46,8 @@ actor LeaseMirror {
     _ = try await ids.concurrentMap { try await self.refresh($0) }
   }
 
-  /// Grants those of the leases that have no copy yet.
-  /// - Returns: those that have ended in the source.
+  /// Grants the leases that have no copy yet.
+  /// - Returns: The leases that no longer exist in the source.
   func grantMissing(_ ids: some Sequence<LeaseID> & Sendable) async throws -> Set<LeaseID> {
     let missing = Array(Set(ids).filter { copies[$0] == nil })
     let exists = try await missing.concurrentMap { try await self.refresh($0) }
@@ -88,7 +89,7 @@ actor LeaseMirror {
         guard try await client.renewLeases([id]).isEmpty else { continue }
       }
       generations += 1
-      var copy = Copy(seconds: seconds, generation: generations, renewal: start)
+      var copy = MirroredLease(seconds: seconds, generation: generations, renewal: start)
       copy.renewal += copy.interval
       copies[id] = copy
       return
@@ -110,8 +111,8 @@ actor LeaseMirror {
     guard lease.duration == .seconds(seconds) else { return false }
     for key in lease.keys.prefix(Limits.comparedLeaseKeys) {
       if try await source.item(key)?.lease == lease.id.number { return true }
-      // The source may have deleted every key since. An imported key keeps its create revision,
-      // which lies far before the revision that wrote it here.
+      // The source may have deleted all keys since. An imported key is still recognizable, because
+      // its create revision is far below its modification revision.
       if let item = try await client.get(key),
         item.modRevision.number >= item.createRevision.number + Limits.revisionGap
       {

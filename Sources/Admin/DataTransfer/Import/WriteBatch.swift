@@ -5,20 +5,21 @@ internal import ClientProtocol
 /// Collects puts and deletions of single keys into a transaction that a node accepts: bounded by
 /// operations and by bytes, and with each key once.
 struct WriteBatch {
-  /// One write.
+  /// A put or deletion of one key.
   struct Write {
     let key: Bytes
-    /// Nil: the key is deleted.
+    /// The new value, or nil to delete the key.
     let value: Bytes?
     var lease: LeaseID?
     var origin: KeyOrigin?
-    /// The revision that the key must still have, 0 if it must not exist; nil: any.
+    /// The required modification revision: 0 if the key must not exist, or nil for an unconditional
+    /// write.
     var expected: Revision?
 
     fileprivate var operations: Int { expected == nil ? 1 : 2 }
     fileprivate var bytes: Int { operations * key.count + (value?.count ?? 0) }
 
-    /// Why no cluster accepts it, with the key; nil: it is within `SizeLimits`.
+    /// Returns an error message naming the key if the write exceeds `SizeLimits`, or nil otherwise.
     func rejection() -> String? {
       do throws(ClientError) {
         try SizeLimits.check(key: key, value: value ?? [])
@@ -28,7 +29,7 @@ struct WriteBatch {
       }
     }
 
-    /// A key as a message shows it.
+    /// Escapes, truncates and quotes a key for a message.
     static func quoted(_ key: Bytes) -> String {
       let name = EscapedText.string(key.prefix(Limits.shownKeyBytes))
       return "'\(name)\(key.count > Limits.shownKeyBytes ? "…" : "")'"

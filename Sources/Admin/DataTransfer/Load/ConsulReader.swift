@@ -5,11 +5,11 @@ internal import BinaryCodec
 /// one record at a time, so an export can have any size.
 struct ConsulReader: RecordReader {
   /// Where the reader is, relative to the array around the records.
-  private enum Position { case outside, afterOpening, afterRecord, afterComma }
+  private enum ParserState { case outside, afterOpening, afterRecord, afterComma }
 
   let openLines = 0
   private(set) var warning: String?
-  private var position = Position.outside
+  private var position = ParserState.outside
   private var object: [UInt8] = []
   private var depth = 0
   private var isInString = false
@@ -18,15 +18,15 @@ struct ConsulReader: RecordReader {
 
   /// - Parameter chunk: has a closing brace only as its last byte.
   mutating func read(
-    _ chunk: Bytes, end: LineReader.End
-  ) throws(RecordError) -> (key: Bytes, value: Bytes)? {
+    _ chunk: Bytes, end: LineReader.LineEnding
+  ) throws(RecordParseError) -> (key: Bytes, value: Bytes)? {
     var rest = chunk
     while object.isEmpty, let byte = rest.first, try !beginsRecord(byte) { rest.removeFirst() }
     guard !rest.isEmpty else { return nil }
     for byte in rest { trackNesting(byte) }
     object += rest
     guard object.count <= Limits.lineBytes else {
-      throw RecordError(
+      throw RecordParseError(
         "a record is longer than \(Limits.lineBytes) bytes; check that this is the right file")
     }
     guard depth == 0 else { return nil }
@@ -34,7 +34,7 @@ struct ConsulReader: RecordReader {
     object = []
     if position != .outside { position = .afterRecord }
     guard record.scope == scope ?? record.scope else {
-      throw RecordError(
+      throw RecordParseError(
         "the records belong to several Consul namespaces or partitions, whose keys could overwrite "
           + "each other; export and load each one separately")
     }
@@ -47,14 +47,14 @@ struct ConsulReader: RecordReader {
     return (record.key, record.value)
   }
 
-  func finish() throws(RecordError) {
+  func finish() throws(RecordParseError) {
     guard object.isEmpty, position == .outside else {
-      throw RecordError("the Consul export is truncated; export it again")
+      throw RecordParseError("the Consul export is truncated; export it again")
     }
   }
 
-  /// Takes a byte between records.
-  private mutating func beginsRecord(_ byte: UInt8) throws(RecordError) -> Bool {
+  /// Consumes a byte between records and returns whether it starts a record.
+  private mutating func beginsRecord(_ byte: UInt8) throws(RecordParseError) -> Bool {
     switch (Unicode.Scalar(byte), position) {
     case (" ", _), ("\t", _), ("\r", _), ("\n", _): break
     case ("{", .outside), ("{", .afterOpening), ("{", .afterComma): return true
@@ -62,7 +62,7 @@ struct ConsulReader: RecordReader {
     case (",", .afterRecord): position = .afterComma
     case ("]", .afterOpening), ("]", .afterRecord): position = .outside
     default:
-      throw RecordError(
+      throw RecordParseError(
         "unexpected '\(EscapedText.string([byte] as Bytes))' between records; a Consul export is a "
           + "JSON array of objects")
     }

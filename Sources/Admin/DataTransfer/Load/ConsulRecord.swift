@@ -21,11 +21,11 @@ struct ConsulRecord {
     "session",
   ]
 
-  init(_ object: Bytes) throws(RecordError) {
+  init(_ object: Bytes) throws(RecordParseError) {
     var scanner = JSONScanner(object)
     var (key, encoded, flags) = (Bytes?.none, Bytes?.none, UInt64?.none)
     var (scope, hasOtherFields) = (["default", "default"], false)
-    do throws(JSONFault) {
+    do throws(JSONError) {
       try scanner.beginObject()
       while let name = try scanner.nextMember()?.lowercased() {
         switch name {
@@ -45,13 +45,13 @@ struct ConsulRecord {
       }
       try scanner.finish()
     } catch {
-      throw RecordError("\(error.description) of the record")
+      throw RecordParseError("\(error.description) of the record")
     }
-    guard let key else { throw RecordError(#"missing field "key""#) }
+    guard let key else { throw RecordParseError(#"missing field "key""#) }
     guard !key.isEmpty else { throw .emptyKey }
-    guard let encoded else { throw RecordError(#"missing field "value""#) }
+    guard let encoded else { throw RecordParseError(#"missing field "value""#) }
     guard let value = Base64.decode(encoded) else {
-      throw RecordError(
+      throw RecordParseError(
         "the value of \(WriteBatch.Write.quoted(key)) is not base64, as in a Consul export; to "
           + "store values as they are, put each record on one line and pass --format ndjson")
     }
@@ -72,7 +72,7 @@ struct ConsulRecord {
   /// fields. The object may be cut off after `flags`.
   static func beginsExport(_ start: Bytes) -> Bool {
     var (scanner, hasFlags) = (JSONScanner(start), false)
-    do throws(JSONFault) {
+    do throws(JSONError) {
       try scanner.beginArray()
       guard try scanner.nextElement() else {
         try scanner.finish()

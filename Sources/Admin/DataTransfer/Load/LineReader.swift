@@ -2,47 +2,47 @@ internal import AdminSupport
 internal import BinaryCodec
 internal import Glibc
 
-/// Cuts an input into lines, with the mark behind each. Lines are bounded, so that a file without
-/// line ends does not fill the memory.
+/// Splits an input into lines and tracks the read position. Line length is limited, so that a file
+/// without line breaks cannot exhaust memory.
 struct LineReader: ~Copyable {
-  /// What stands between lines.
-  enum End { case feed, returnAndFeed, lone, none }
+  enum LineEnding { case lineFeed, crlf, carriageReturn, none }
 
-  private static let feed = UInt8(ascii: "\n")
+  private static let lineFeed = UInt8(ascii: "\n")
   private static let carriageReturn = UInt8(ascii: "\r")
 
   private var input: TextInput
   private var buffer: Bytes = []
   private var isAtEnd = false
-  /// Lone carriage returns end the lines, as on old Macs: nil until the first line has its end.
-  private var endsAlone: Bool?
-  /// Where the line that `next` will give starts; counts lines and bytes.
+  /// Whether lines end in a bare CR, as on classic Mac OS. Nil until the first line ending is
+  /// found.
+  private var usesCarriageReturns: Bool?
+  /// The number of bytes consumed, which is the offset of the next line.
   private(set) var bytes: UInt64 = 0
   private(set) var checksum: UInt32 = 0
   private(set) var lines = 0
-  /// What ended the line that `next` gave last.
-  private(set) var end = End.none
+  /// The ending of the line that `next` last returned.
+  private(set) var end = LineEnding.none
 
   init(_ input: consuming TextInput) { self.input = input }
 
   var name: String { input.name }
   var size: Int? { input.size }
-  var isRepeatable: Bool { input.isRepeatable }
-  var needsChecking: Bool { input.needsChecking }
+  var isRewindable: Bool { input.isSeekable }
+  var needsUTF8Validation: Bool { input.needsUTF8Validation }
 
-  /// Goes back to the first line. Only of an input that `isRepeatable`.
+  /// Returns to the first line. Requires `isRewindable`.
   mutating func rewind() throws(CommandFailure) {
     try input.rewind()
     buffer = []
     isAtEnd = false
-    endsAlone = nil
+    usesCarriageReturns = nil
     bytes = 0
     checksum = 0
     lines = 0
   }
 
-  /// What is at hand of the lines to come, without taking it; empty only at the end of the input.
-  mutating func preview() throws(CommandFailure) -> Bytes {
+  /// Returns the buffered input without consuming it. Empty only at the end of the input.
+  mutating func peek() throws(CommandFailure) -> Bytes {
     if buffer.isEmpty, !isAtEnd {
       buffer = try input.read()[...]
       isAtEnd = buffer.isEmpty
@@ -50,19 +50,19 @@ struct LineReader: ~Copyable {
     return buffer
   }
 
-  /// The next line without its end; nil at the end of the input.
+  /// Returns the next line without its line ending, or nil at the end of the input.
   mutating func next() throws(CommandFailure) -> Bytes? {
     var searched = buffer.startIndex
     while true {
-      let mark = endsAlone == true ? Self.carriageReturn : Self.feed
-      if let end = buffer[searched...].firstPlace(of: mark) {
-        endsAlone = endsAlone ?? false
+      let terminator = usesCarriageReturns == true ? Self.carriageReturn : Self.lineFeed
+      if let end = buffer[searched...].indexOfByte(of: terminator) {
+        usesCarriageReturns = usesCarriageReturns ?? false
         return take(end)
       }
       if isAtEnd || buffer.count > Limits.lineBytes {
-        // Only a first line without any other end: further down a carriage return is part of one.
-        if endsAlone == nil, buffer.firstPlace(of: Self.carriageReturn) != nil {
-          endsAlone = true
+        // A bare CR ends lines only if no LF was found at all. Otherwise it is part of the line.
+        if usesCarriageReturns == nil, buffer.indexOfByte(of: Self.carriageReturn) != nil {
+          usesCarriageReturns = true
           searched = buffer.startIndex
           continue
         }
@@ -80,17 +80,17 @@ struct LineReader: ~Copyable {
   /// The input through the next `delimiter`, or less if that is not buffered yet; nil at its end.
   /// For formats whose lines can have any length. `lines` becomes the line where the chunk ends.
   mutating func nextChunk(through delimiter: UInt8) throws(CommandFailure) -> Bytes? {
-    let buffered = try preview()
+    let buffered = try peek()
     guard !buffered.isEmpty else { return nil }
-    let chunk = buffered.firstPlace(of: delimiter).map { buffered[...$0] } ?? buffered
+    let chunk = buffered.indexOfByte(of: delimiter).map { buffered[...$0] } ?? buffered
     bytes += UInt64(chunk.count)
     checksum = Checksum.crc32c(chunk, seed: checksum)
-    lines = max(lines, 1) + chunk.count { $0 == Self.feed }
+    lines = max(lines, 1) + chunk.count { $0 == Self.lineFeed }
     buffer = buffered[chunk.endIndex...]
     return chunk
   }
 
-  /// A line, or several that belong together, exceeds `Limits.lineBytes`.
+  /// The error for a line or multiline record that exceeds `Limits.lineBytes`.
   var tooLong: CommandFailure {
     CommandFailure(
       "\(name): line \(lines + 1) is longer than \(Limits.lineBytes) bytes; check that this "
@@ -98,38 +98,39 @@ struct LineReader: ~Copyable {
     )
   }
 
-  /// Gives what stands before the mark at `place`, or everything that is left.
-  private mutating func take(_ place: Int?) -> Bytes {
-    let whole = place.map { buffer[...$0] } ?? buffer
+  /// Consumes and returns the line before `terminatorIndex`, or all remaining input if it is nil.
+  private mutating func take(_ terminatorIndex: Int?) -> Bytes {
+    let whole = terminatorIndex.map { buffer[...$0] } ?? buffer
     bytes += UInt64(whole.count)
     checksum = Checksum.crc32c(whole, seed: checksum)
     lines += 1
     buffer = buffer[whole.endIndex...]
-    let line = place == nil ? whole : whole.dropLast()
-    guard endsAlone != true, line.last == Self.carriageReturn else {
-      end = place == nil ? .none : endsAlone == true ? .lone : .feed
+    let line = terminatorIndex == nil ? whole : whole.dropLast()
+    guard usesCarriageReturns != true, line.last == Self.carriageReturn else {
+      end =
+        terminatorIndex == nil ? .none : usesCarriageReturns == true ? .carriageReturn : .lineFeed
       return line
     }
-    end = .returnAndFeed
+    end = .crlf
     return line.dropLast()
   }
 }
 
-extension LineReader.End {
-  /// The bytes themselves, for text that goes on behind them.
+extension LineReader.LineEnding {
+  /// The bytes of the line ending, for values that span several lines.
   var bytes: [UInt8] {
     switch self {
-    case .feed: [0x0a]
-    case .returnAndFeed: [0x0d, 0x0a]
-    case .lone: [0x0d]
+    case .lineFeed: [0x0a]
+    case .crlf: [0x0d, 0x0a]
+    case .carriageReturn: [0x0d]
     case .none: []
     }
   }
 }
 
 extension Bytes {
-  /// Where `byte` stands first: memchr(3), which looks at many bytes at a time.
-  func firstPlace(of byte: UInt8) -> Int? {
+  /// Returns the first index of `byte`, using memchr(3) for speed.
+  func indexOfByte(of byte: UInt8) -> Int? {
     withUnsafeBytes { bytes in
       guard let start = bytes.baseAddress, let found = memchr(start, CInt(byte), bytes.count) else {
         return nil

@@ -1,16 +1,16 @@
 internal import BinaryCodec
 
-/// One record of the input, and where the input stood behind it.
+/// A key-value record and the input position just after it.
 struct LoadRecord: Equatable, Sendable {
-  /// Counts records from 0.
+  /// The zero-based index of the record in the input.
   let number: Int
   let key: Bytes
   let value: Bytes
-  let end: InputMark
+  let end: InputPosition
 
   var bytes: Int { key.count + value.count }
 
-  /// Whether it may be the names of a table's columns.
+  /// Whether the record consists of the column names `key` and `value`, ignoring case.
   var isHeader: Bool {
     [key, value].map { String(decoding: $0.prefix(8), as: UTF8.self).lowercased() }
       == ["key", "value"]
@@ -33,12 +33,12 @@ struct LoadRecord: Equatable, Sendable {
   ]
 }
 
-/// A place in the input, recognisable when the same input is read again.
-struct InputMark: Hashable, Sendable {
-  /// Records before it.
+/// A position in the input, with a checksum to verify that a resumed load reads the same data.
+struct InputPosition: Hashable, Sendable {
+  /// The number of records before this position.
   var records = 0
-  /// Bytes before it.
+  /// The byte offset.
   var bytes: UInt64 = 0
-  /// CRC32C of those bytes.
+  /// The CRC32C of all bytes before this position.
   var checksum: UInt32 = 0
 }

@@ -1,24 +1,25 @@
 internal import BinaryCodec
 internal import JSONText
 
-/// An object on each line, with the members `key` and `value`, or `key_b64` and `value_b64` for
-/// bytes that are no text. Other members are passed over.
+/// Parses one JSON object per line with the fields `key` and `value`, or `key_b64` and `value_b64`
+/// for binary data. Other fields are ignored.
 struct NDJSONReader: RecordReader {
   let openLines = 0
-  /// Whether the user chose this format, which settles what a record like Consul's means.
+  /// Whether the user specified this format. If not, records that look like Consul's are rejected
+  /// as ambiguous.
   private let isDeclared: Bool
   private(set) var warning: String?
 
   init(isDeclared: Bool) { self.isDeclared = isDeclared }
 
   mutating func read(
-    _ line: Bytes, end: LineReader.End
-  ) throws(RecordError) -> (key: Bytes, value: Bytes)? {
+    _ line: Bytes, end: LineReader.LineEnding
+  ) throws(RecordParseError) -> (key: Bytes, value: Bytes)? {
     var scanner = JSONScanner(line)
     var key: Bytes?
     var value: Bytes?
     var hasFlags = false
-    do throws(JSONFault) {
+    do throws(JSONError) {
       try scanner.beginObject()
       while let name = try scanner.nextMember() {
         let start = scanner.offset
@@ -42,28 +43,28 @@ struct NDJSONReader: RecordReader {
       }
       try scanner.finish()
     } catch {
-      throw RecordError(error.description + Self.advice(line, error))
+      throw RecordParseError(error.description + Self.hint(line, error))
     }
     // An empty value is the same in both formats.
     if hasFlags, value?.isEmpty != true, ConsulRecord.matches(line) {
-      guard isDeclared, key != nil else { throw RecordError(ConsulRecord.ambiguity) }
+      guard isDeclared, key != nil else { throw RecordParseError(ConsulRecord.ambiguity) }
       warning =
         "the record looks like Consul's, but its value is not decoded from base64; to "
         + "decode it, repeat the load with --format consul"
     }
-    guard let key else { throw RecordError(#"missing field "key""#) }
+    guard let key else { throw RecordParseError(#"missing field "key""#) }
     guard !key.isEmpty else { throw .emptyKey }
-    guard let value else { throw RecordError(#"missing field "value""#) }
+    guard let value else { throw RecordParseError(#"missing field "value""#) }
     return (key, value)
   }
 
-  /// A text, or a number as it is written.
-  private static func key(_ scanner: inout JSONScanner) throws(JSONFault) -> Bytes {
+  /// Reads a string, or the literal text of a number.
+  private static func key(_ scanner: inout JSONScanner) throws(JSONError) -> Bytes {
     try scanner.peek() == .number ? try scanner.skipValue() : try scanner.readBytes()
   }
 
-  /// A text; anything else as it is written, so that whoever parses the value gets the same back.
-  private static func value(_ scanner: inout JSONScanner) throws(JSONFault) -> Bytes {
+  /// Reads a string. Any other non-null value is kept as its literal JSON text.
+  private static func value(_ scanner: inout JSONScanner) throws(JSONError) -> Bytes {
     switch try scanner.peek() {
     case .string: return try scanner.readBytes()
     case .number, .flag, .object, .array: return try scanner.skipValue()
@@ -74,14 +75,14 @@ struct NDJSONReader: RecordReader {
     }
   }
 
-  /// What to do about a document that does not have one record on each line.
-  private static func advice(_ line: Bytes, _ fault: JSONFault) -> String {
+  /// Returns a hint for converting JSON that does not have one record per line.
+  private static func hint(_ line: Bytes, _ error: JSONError) -> String {
     let first = line.first { $0 > UInt8(ascii: " ") }
     if first == UInt8(ascii: "[") {
       return "; for a Consul export, pass --format consul; to convert any other JSON array to "
         + "NDJSON, run jq -c '.[]' FILE"
     }
-    guard first == UInt8(ascii: "{"), fault == .truncated else { return "" }
+    guard first == UInt8(ascii: "{"), error == .truncated else { return "" }
     return "; to put each object on one line, run jq -c . FILE"
   }
 }

@@ -1,16 +1,12 @@
-/// How `load` reads its input.
+/// The input formats of `kvctl load`.
 package enum RecordFormat: String, CaseIterable, Sendable {
-  /// `TSVReader`.
   case tsv
-  /// `TableReader`.
   case csv
-  /// `NDJSONReader`.
   case ndjson
-  /// `ConsulReader`.
   case consul
 
-  /// By the ending of the file's name; nil when that does not say for sure: spreadsheets, too, save
-  /// files that end in `.tsv` and `.txt`.
+  /// Infers the format from the file extension. Returns nil for `.tsv` and `.txt` too, because
+  /// spreadsheets write CSV quoting in those files.
   init?(fileName: String) {
     let name = fileName.lowercased()
     if [".ndjson", ".jsonl", ".json"].contains(where: name.hasSuffix) {
@@ -23,19 +19,19 @@ package enum RecordFormat: String, CaseIterable, Sendable {
   }
 }
 
-/// What the caller says of an input. Nil: its name and its content decide, and what they leave open
-/// is refused.
-package struct RecordOptions: Sendable {
+/// The user's description of an input. Options that are nil are inferred from the file name and
+/// content; ambiguous input is rejected.
+package struct RecordParsingOptions: Sendable {
   var format: RecordFormat?
-  /// Between the cells of a table.
-  var separator: TableSeparator?
+  /// The CSV cell separator.
+  var separator: CSVSeparator?
   /// Whether the first row names the columns.
   var hasHeader: Bool?
   /// Whether an input without `format` is JSON, whatever its name.
   var expectsJSON: Bool
 
   package init(
-    format: RecordFormat? = nil, separator: TableSeparator? = nil, hasHeader: Bool? = nil,
+    format: RecordFormat? = nil, separator: CSVSeparator? = nil, hasHeader: Bool? = nil,
     expectsJSON: Bool = false
   ) {
     self.format = format

@@ -1,53 +1,54 @@
 internal import AdminSupport
 internal import BinaryCodec
 
-/// Makes records of lines, one format each.
+/// Parses the lines of one input format into key-value records.
 protocol RecordReader {
-  /// The record that ends with this line; nil when none does.
+  /// Returns the record that ends on this line, if any.
   ///
-  /// - Parameter end: what ended the line, which is content where a record goes on behind it.
+  /// - Parameter end: The line ending, which is part of the content if the record continues.
   mutating func read(
-    _ line: Bytes, end: LineReader.End
-  ) throws(RecordError) -> (key: Bytes, value: Bytes)?
+    _ line: Bytes, end: LineReader.LineEnding
+  ) throws(RecordParseError) -> (key: Bytes, value: Bytes)?
 
-  /// Lines read so far of a record whose end is still to come.
+  /// The number of lines read so far of an unfinished record.
   var openLines: Int { get }
 
-  /// What the user should know about the records read so far.
+  /// A warning for the user about the records read so far.
   var warning: String? { get }
 
   /// Throws if the input must not end here.
-  func finish() throws(RecordError)
+  func finish() throws(RecordParseError)
 }
 
 extension RecordReader {
   var warning: String? { nil }
 
-  func finish() throws(RecordError) {}
+  func finish() throws(RecordParseError) {}
 }
 
-/// Why a line is no record.
-struct RecordError: Error, Equatable {
-  /// Says what to do, where the line alone does not.
+/// The input could not be parsed as a record.
+struct RecordParseError: Error, Equatable {
+  /// The cause, including a remedy if that is not obvious.
   let reason: String
 
   init(_ reason: String) { self.reason = reason }
 
-  static let emptyKey = RecordError("the key is empty")
-  static let unclosed = RecordError("a cell's closing quotation mark is missing")
+  static let emptyKey = RecordParseError("the key is empty")
+  static let unclosed = RecordParseError("a cell's closing quotation mark is missing")
 
-  /// Shows where the text ceases to be UTF-8, and how that would read if Windows had saved it.
-  static func notUnicode(_ line: Bytes) -> RecordError {
+  /// Returns an error that quotes the invalid UTF-8 and shows how it decodes in the Windows Western
+  /// encoding.
+  static func invalidUTF8(_ line: Bytes) -> RecordParseError {
     var parser = Unicode.UTF8.ForwardParser()
     var input = line.makeIterator()
-    var sound = 0
-    while case .valid(let letter) = parser.parseScalar(from: &input) { sound += letter.count }
-    let shown = line.dropFirst(max(0, sound - 20)).prefix(40)
-    let asWestern = TextDecoder(.western).flatMap { try? $0.decode(Array(shown)) }
+    var validLength = 0
+    while case .valid(let scalar) = parser.parseScalar(from: &input) { validLength += scalar.count }
+    let shown = line.dropFirst(max(0, validLength - 20)).prefix(40)
+    let asWestern = TextDecoder(.windows1252).flatMap { try? $0.decode(Array(shown)) }
     let reading = asWestern.map { " decodes it as \"\(EscapedText.string($0[...]))\"" } ?? ""
-    return RecordError(
+    return RecordParseError(
       "\"\(EscapedText.string(shown))\" is not UTF-8: fix the line, or specify the file's "
-        + "encoding; --encoding \(TextEncoding.western.name)\(reading), --encoding bytes loads "
+        + "encoding; --encoding \(TextEncoding.windows1252.name)\(reading), --encoding bytes loads "
         + "it unconverted")
   }
 }

@@ -2,20 +2,19 @@ package import AdminSupport
 internal import BinaryCodec
 internal import JSONText
 
-/// The records of an input, numbered, each with the mark behind it.
+/// Reads numbered records from an input, detecting its format and tracking the position.
 package struct RecordSource: ~Copyable {
-  /// What the input is read as.
-  private enum Form: Equatable {
-    case tsv(TSVReader.Trust)
-    /// Without a separator the first rows say which.
-    case table(TableSeparator?)
+  private enum InputFormat: Equatable {
+    case tsv(TSVReader.FormatConfidence)
+    /// CSV. If the separator is nil, it is detected from the first rows.
+    case table(CSVSeparator?)
     case ndjson(isDeclared: Bool)
     case consul
   }
 
   private var lines: LineReader
   private let hasHeader: Bool?
-  private var form: Form
+  private var format: InputFormat
   /// Nil before the first line.
   private var reader: (any RecordReader)?
   private var records = 0
@@ -23,18 +22,18 @@ package struct RecordSource: ~Copyable {
   /// True during `check`, which may read the first line several times, in several formats.
   private var isChecking = false
   private let monitor: any ProgressMonitor
-  /// What a person should know of how the input was understood.
+  /// A note for the user on how the input was interpreted.
   package private(set) var note: String?
 
   package init(
-    _ input: consuming TextInput, _ options: RecordOptions,
+    _ input: consuming TextInput, _ options: RecordParsingOptions,
     monitor: any ProgressMonitor
   ) {
     self.monitor = monitor
     let named = options.expectsJSON ? .ndjson : RecordFormat(fileName: input.name)
     lines = LineReader(input)
     hasHeader = options.hasHeader
-    form =
+    format =
       switch options.format ?? named {
       case .ndjson: .ndjson(isDeclared: options.format != nil)
       case .consul: .consul
@@ -48,19 +47,19 @@ package struct RecordSource: ~Copyable {
   var size: Int? { lines.size }
 
   private var isJSON: Bool {
-    switch form {
+    switch format {
     case .ndjson, .consul: true
     case .tsv, .table: false
     }
   }
 
   mutating func next() throws(CommandFailure) -> LoadRecord? {
-    if reader == nil { reader = try begin() }
+    if reader == nil { reader = try makeReader() }
     while let line = try nextInput() {
-      do throws(RecordError) {
+      do throws(RecordParseError) {
         guard let (key, value) = try record(on: line) else { continue }
         records += 1
-        let record = LoadRecord(number: records - 1, key: key, value: value, end: mark)
+        let record = LoadRecord(number: records - 1, key: key, value: value, end: position)
         if record.number == 0 { warnIfHeader(record) }
         if !isChecking, !hasWarned, let warning = reader?.warning {
           hasWarned = true
@@ -72,15 +71,15 @@ package struct RecordSource: ~Copyable {
       }
     }
     if let open = reader?.openLines, open > 0 {
-      throw failure(RecordError.unclosed.reason, line: lines.lines + 1 - open)
+      throw failure(RecordParseError.unclosed.reason, line: lines.lines + 1 - open)
     }
-    do throws(RecordError) { try reader?.finish() } catch { throw failure(error.reason) }
+    do throws(RecordParseError) { try reader?.finish() } catch { throw failure(error.reason) }
     return nil
   }
 
   /// The next piece of input in which at most one record ends.
   private mutating func nextInput() throws(CommandFailure) -> Bytes? {
-    guard form == .consul else { return try lines.next() }
+    guard format == .consul else { return try lines.next() }
     return try lines.nextChunk(through: UInt8(ascii: "}"))
   }
 
@@ -95,21 +94,22 @@ package struct RecordSource: ~Copyable {
   /// Nil when no record ends with this line.
   private mutating func record(
     on line: Bytes
-  ) throws(RecordError) -> (key: Bytes, value: Bytes)? {
+  ) throws(RecordParseError) -> (key: Bytes, value: Bytes)? {
     // A chunk can end inside a character or a string; the JSON scanner checks whole records.
-    guard form != .consul else { return try reader?.read(line, end: .none) }
-    guard !lines.needsChecking || UTF8Text.isWellFormed(line) else {
-      throw .notUnicode(line)
+    guard format != .consul else { return try reader?.read(line, end: .none) }
+    guard !lines.needsUTF8Validation || UTF8Text.isWellFormed(line) else {
+      throw .invalidUTF8(line)
     }
     let isBlank = line.allSatisfy { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
     guard !isBlank || reader?.openLines != 0 else { return nil }
     return try reader?.read(line, end: lines.end)
   }
 
-  /// Reads up to `mark`, which an earlier run reached; refuses an input that differs before it.
-  mutating func skip(to mark: InputMark) throws(CommandFailure) {
-    while records < mark.records, try next() != nil {}
-    guard self.mark == mark else {
+  /// Skips to the position that an earlier run reached. Throws if the input up to there has
+  /// changed.
+  mutating func skip(to position: InputPosition) throws(CommandFailure) {
+    while records < position.records, try next() != nil {}
+    guard self.position == position else {
       throw CommandFailure(
         "\(name) is not the input that the state file was written for: pass a new file name "
           + "to --state"
@@ -117,43 +117,43 @@ package struct RecordSource: ~Copyable {
     }
   }
 
-  private var mark: InputMark {
-    InputMark(records: records, bytes: lines.bytes, checksum: lines.checksum)
+  private var position: InputPosition {
+    InputPosition(records: records, bytes: lines.bytes, checksum: lines.checksum)
   }
 
   private func failure(_ reason: String, line: Int? = nil) -> CommandFailure {
     CommandFailure("\(name): line \(line ?? lines.lines): \(reason)")
   }
 
-  private mutating func begin() throws(CommandFailure) -> any RecordReader {
-    if form == .tsv(.none) || form == .ndjson(isDeclared: false),
-      ConsulRecord.beginsExport(try lines.preview())
+  private mutating func makeReader() throws(CommandFailure) -> any RecordReader {
+    if format == .tsv(.none) || format == .ndjson(isDeclared: false),
+      ConsulRecord.beginsExport(try lines.peek())
     {
-      form = .consul
+      format = .consul
       note = "\(name) is read as a Consul export: its values are decoded from base64"
     }
-    switch form {
-    case .tsv(let trust):
+    switch format {
+    case .tsv(let confidence):
       return TSVReader(
-        trust, hasHeader: hasHeader == true, mayGoOn: lines.isRepeatable)
+        confidence, hasHeader: hasHeader == true, allowsMultilineCells: lines.isRewindable)
     case .table(let declared):
       let found = try findSeparator(declared)
-      return TableReader(found, hasHeader: hasHeader)
+      return CSVReader(found, hasHeader: hasHeader)
     case .ndjson(let isDeclared): return NDJSONReader(isDeclared: isDeclared)
     case .consul: return ConsulReader()
     }
   }
 
-  /// What separates the cells of a table: what was declared, what a first line says, which is no
-  /// row, or what cuts the first rows evenly.
+  /// Returns the declared separator, else the one in a leading `sep=` line (which is skipped), else
+  /// the one that splits the first rows into equally many cells.
   private mutating func findSeparator(
-    _ declared: TableSeparator?
-  ) throws(CommandFailure) -> TableSeparator {
-    let start = try lines.preview()
-    let announced = TableSeparator.announced(by: start)
+    _ declared: CSVSeparator?
+  ) throws(CommandFailure) -> CSVSeparator {
+    let start = try lines.peek()
+    let announced = CSVSeparator.announced(by: start)
     if announced != nil { _ = try lines.next() }
     if let known = declared ?? announced { return known.padded(in: start) }
-    let possible = TableSeparator.possible(start)
+    let possible = CSVSeparator.candidates(start)
     guard possible.count < 2 else {
       let names = possible.map(\.name).joined(separator: " or ")
       throw failure("the separator is ambiguous (\(names)); specify it with --separator", line: 1)
@@ -163,21 +163,21 @@ package struct RecordSource: ~Copyable {
 }
 
 extension RecordSource {
-  /// Reads everything once and goes back to the start, so that an invalid input is rejected
-  /// before any of it is written. One that can be read only once is left as it is.
-  package mutating func check(_ sizes: RecordSizes? = nil) throws(CommandFailure) {
-    guard lines.isRepeatable else { return }
+  /// Validates the whole input and rewinds, so that invalid input is rejected before anything is
+  /// written. Does nothing if the input cannot be rewound.
+  package mutating func check(_ sizes: RecordSizeLimits? = nil) throws(CommandFailure) {
+    guard lines.isRewindable else { return }
     isChecking = true
     defer { isChecking = false }
-    let sizes = sizes ?? RecordSizes()
-    var isHeaded: Bool
+    let sizes = sizes ?? RecordSizeLimits()
+    var startsWithHeader: Bool
     do throws(CommandFailure) {
-      isHeaded = try readThrough(sizes)
+      startsWithHeader = try validateAll(sizes)
     } catch {
-      guard form == .tsv(.none) else { throw error }
-      isHeaded = try settle(error, sizes)
+      guard format == .tsv(.none) else { throw error }
+      startsWithHeader = try resolveTSVAmbiguity(error, sizes)
     }
-    guard !isHeaded || hasHeader != nil || form == .tsv(.declared) || isJSON else {
+    guard !startsWithHeader || hasHeader != nil || format == .tsv(.declared) || isJSON else {
       throw failure(
         "the row looks like a header: pass --header to skip it, or --no-header if it is data",
         line: 1)
@@ -185,23 +185,23 @@ extension RecordSource {
     try rewind()
   }
 
-  /// What was taken for TSV is invalid as such. It is a spreadsheet's table if it has none as
-  /// that, and no backslash, which means something else in either.
-  private mutating func settle(
-    _ problem: CommandFailure, _ sizes: RecordSizes
+  /// Handles input that failed to parse as undeclared TSV. It is read as tab-separated CSV if it
+  /// parses as such and has no backslash, which the two formats interpret differently.
+  private mutating func resolveTSVAmbiguity(
+    _ problem: CommandFailure, _ sizes: RecordSizeLimits
   ) throws(CommandFailure) -> Bool {
-    form = .table(.tab)
+    format = .table(.tab)
     try rewind()
-    if (try? readThrough(sizes)) != nil {
-      guard (reader as? TableReader)?.hasBackslash == false else { throw problem }
+    if (try? validateAll(sizes)) != nil {
+      guard (reader as? CSVReader)?.hasBackslash == false else { throw problem }
       note =
         "\(name) is read as tab-separated CSV: quotation marks around fields are removed; "
         + "--format tsv keeps them"
       return false
     }
-    form = .tsv(.likely)
+    format = .tsv(.likely)
     try rewind()
-    return try readThrough(sizes)
+    return try validateAll(sizes)
   }
 
   private mutating func rewind() throws(CommandFailure) {
@@ -210,29 +210,29 @@ extension RecordSource {
     records = 0
   }
 
-  /// Whether the first of several records looks like the names of the columns.
-  private mutating func readThrough(_ sizes: RecordSizes) throws(CommandFailure) -> Bool {
-    var isHeaded = false
+  /// Validates all records and returns whether the first of several looks like a header.
+  private mutating func validateAll(_ sizes: RecordSizeLimits) throws(CommandFailure) -> Bool {
+    var startsWithHeader = false
     var (endsInCells, hasCells) = (true, true)
     while let record = try next() {
       guard !monitor.isInterrupted else {
         throw CommandFailure("interrupted before anything was written")
       }
-      if let excess = sizes.excess(of: record) { throw failure(excess) }
-      if record.number == 0 { isHeaded = record.isHeader }
+      if let excess = sizes.violation(of: record) { throw failure(excess) }
+      if record.number == 0 { startsWithHeader = record.isHeader }
       endsInCells = endsInCells && record.value.last == UInt8(ascii: "\t")
-      hasCells = hasCells && record.value.firstPlace(of: UInt8(ascii: "\t")) != nil
+      hasCells = hasCells && record.value.indexOfByte(of: UInt8(ascii: "\t")) != nil
     }
-    guard !endsInCells || records == 0 || form != .tsv(.none) else {
+    guard !endsInCells || records == 0 || format != .tsv(.none) else {
       throw failure(
         "every line ends with an empty cell: pass --format csv to drop it, or --format tsv if the "
           + "tab belongs to the value")
     }
-    if hasCells, records > 0, form == .tsv(.none) {
+    if hasCells, records > 0, format == .tsv(.none) {
       note =
         "every line of \(name) has more than one tab: the value is everything after the first; "
         + "pass --format tsv to confirm that"
     }
-    return isHeaded && records > 1
+    return startsWithHeader && records > 1
   }
 }

@@ -1,16 +1,16 @@
 internal import AdminSupport
 internal import BinaryCodec
 
-/// On each line the key, a tab, and the value, which is everything behind it; both with the escapes
-/// of `ByteEscaping`, as `kvctl ls --values` prints them.
+/// Parses lines with a key, a tab and a value that extends to the end of the line. Both use the
+/// escapes that `kvctl ls --values` prints.
 struct TSVReader: RecordReader {
-  /// How much is taken for granted.
-  enum Trust: Equatable {
-    /// The caller said that it is TSV: quotation marks and carriage returns belong to the text.
+  /// How certain it is that the input is TSV rather than tab-separated CSV.
+  enum FormatConfidence: Equatable {
+    /// The user specified TSV, so quotation marks and carriage returns are literal.
     case declared
-    /// Nobody said so, but no table of a spreadsheet fits.
+    /// The format was not specified, but the input does not parse as CSV.
     case likely
-    /// A spreadsheet may have written it: what it would have set in quotation marks is refused.
+    /// The input may be CSV, so lines that look CSV-quoted are rejected.
     case none
   }
 
@@ -18,50 +18,51 @@ struct TSVReader: RecordReader {
   private static let quote = UInt8(ascii: "\"")
 
   let openLines = 0
-  private let trust: Trust
+  private let confidence: FormatConfidence
   private var skipsHeader: Bool
-  /// Whether a value may have its closing mark on a later line: only asked where everything can be
-  /// read a second time, as a table.
-  private let mayGoOn: Bool
+  /// Whether an unclosed quote suggests a multiline CSV cell. Set only if the input can be read
+  /// again as CSV.
+  private let allowsMultilineCells: Bool
 
-  init(_ trust: Trust, hasHeader: Bool = false, mayGoOn: Bool = false) {
-    self.trust = trust
-    self.mayGoOn = mayGoOn
+  init(_ confidence: FormatConfidence, hasHeader: Bool = false, allowsMultilineCells: Bool = false)
+  {
+    self.confidence = confidence
+    self.allowsMultilineCells = allowsMultilineCells
     skipsHeader = hasHeader
   }
 
   mutating func read(
-    _ line: Bytes, end: LineReader.End
-  ) throws(RecordError) -> (key: Bytes, value: Bytes)? {
+    _ line: Bytes, end: LineReader.LineEnding
+  ) throws(RecordParseError) -> (key: Bytes, value: Bytes)? {
     guard !skipsHeader else {
       skipsHeader = false
       return nil
     }
-    guard let tab = line.firstPlace(of: Self.tab) else {
-      throw RecordError(
+    guard let tab = line.indexOfByte(of: Self.tab) else {
+      throw RecordParseError(
         "no tab between key and value in \"\(EscapedText.string(line.prefix(40)))\""
-          + Self.advice(line))
+          + Self.hint(line))
     }
-    guard trust == .declared || line.firstPlace(of: UInt8(ascii: "\r")) == nil else {
-      throw RecordError(
+    guard confidence == .declared || line.indexOfByte(of: UInt8(ascii: "\r")) == nil else {
+      throw RecordParseError(
         "the line contains a carriage return: write \\r if it belongs to the value")
     }
-    if trust == .none, isCells(key: line[..<tab], value: line[(tab + 1)...], end: end) {
-      throw RecordError(
+    if confidence == .none, looksLikeCSV(key: line[..<tab], value: line[(tab + 1)...], end: end) {
+      throw RecordParseError(
         "the quotation marks of \(EscapedText.string(line.prefix(60))) may be CSV quoting: pass "
           + "--format csv if so, or --format tsv if they belong to the text")
     }
     guard tab > line.startIndex else { throw .emptyKey }
-    do throws(EscapedText.Fault) {
+    do throws(EscapedText.InvalidEscapeError) {
       return (try EscapedText.parse(line[..<tab]), try EscapedText.parse(line[(tab + 1)...]))
     } catch {
-      throw RecordError(
+      throw RecordParseError(
         "unknown escape at byte \(error.at) of the field: write \\\\ for a backslash, or pass "
           + "--format csv if a spreadsheet wrote the file")
     }
   }
 
-  private static func advice(_ line: Bytes) -> String {
+  private static func hint(_ line: Bytes) -> String {
     if line.first == UInt8(ascii: "[") || ConsulRecord.matches(line) {
       return "; for a Consul export, use --format consul"
     }
@@ -70,22 +71,22 @@ struct TSVReader: RecordReader {
     return isTable ? "; for CSV input, use --format csv" : ""
   }
 
-  /// Whether a spreadsheet would have written the line so: a key in quotation marks, or a value
-  /// that needs them.
-  private func isCells(key: Bytes, value: Bytes, end: LineReader.End) -> Bool {
-    if Self.isCell(key) { return true }
+  /// Whether the line looks CSV-quoted: the key is quoted, or the value is quoted and would need
+  /// quoting.
+  private func looksLikeCSV(key: Bytes, value: Bytes, end: LineReader.LineEnding) -> Bool {
+    if Self.isQuotedCell(key) { return true }
     guard value.first == Self.quote else { return false }
-    guard Self.isCell(value) else {
-      return mayGoOn && value.dropFirst().firstPlace(of: Self.quote) == nil
+    guard Self.isQuotedCell(value) else {
+      return allowsMultilineCells && value.dropFirst().indexOfByte(of: Self.quote) == nil
     }
     let content = value.dropFirst().dropLast()
-    // Excel sets marks around a comma too, and ends its lines as Windows does.
-    return content.firstPlace(of: Self.quote) != nil || content.firstPlace(of: Self.tab) != nil
-      || end == .returnAndFeed && content.firstPlace(of: UInt8(ascii: ",")) != nil
+    // Excel also quotes cells that contain a comma, and it ends lines with CRLF.
+    return content.indexOfByte(of: Self.quote) != nil || content.indexOfByte(of: Self.tab) != nil
+      || end == .crlf && content.indexOfByte(of: UInt8(ascii: ",")) != nil
   }
 
-  /// Whether `field` stands in quotation marks, and has each one between them twice.
-  private static func isCell(_ field: Bytes) -> Bool {
+  /// Whether `field` is enclosed in quotation marks and all inner quotation marks are doubled.
+  private static func isQuotedCell(_ field: Bytes) -> Bool {
     guard field.count >= 2, field.first == quote, field.last == quote else { return false }
     return field.dropFirst().dropLast().split(omittingEmptySubsequences: false) { $0 != quote }
       .allSatisfy { $0.count % 2 == 0 }

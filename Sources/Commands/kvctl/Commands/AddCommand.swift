@@ -14,16 +14,17 @@ struct AddCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
-  var key: KeyText
+  var key: KeyArgument
   @Argument(help: "Amount to add.")
   var amount: Int64 = 1
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let answer = try await connection.client(dialer: Dialer()).add(amount, to: key.bytes)
+    let response = try await connection.client(dialer: Dialer()).add(amount, to: key.bytes)
     try Printer.print(
       output.format == .json
-        ? #"{"value":\#(answer.value),"revision":\#(answer.revision.number)}"# : "\(answer.value)")
+        ? #"{"value":\#(response.value),"revision":\#(response.revision.number)}"#
+        : "\(response.value)")
   }
 }

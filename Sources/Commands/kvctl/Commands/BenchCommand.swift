@@ -18,16 +18,16 @@ struct BenchCommand: AsyncParsableCommand {
         kvctl bench mixed --fill --rate 5000 --put-percent 10
       """)
 
-  enum Work: String, ExpressibleByArgument, CaseIterable { case put, get, mixed }
+  enum Workload: String, ExpressibleByArgument, CaseIterable { case put, get, mixed }
 
   @Argument(help: "Workload.")
-  var work: Work
+  var work: Workload
   @Option(name: [.short, .long], help: "Number of connections.")
   var connections = 64
   @Option(help: "Number of distinct keys.")
   var keys = 100_000
   @Option(help: "Key prefix (accepts escapes such as \\xHH).")
-  var prefix = KeyText(bytes: Array("bench/".utf8)[...])
+  var prefix = KeyArgument(bytes: Array("bench/".utf8)[...])
   @Option(help: "Value size in bytes.")
   var valueSize = 256
   @Option(help: "Duration in seconds. Default: 10.")
@@ -72,36 +72,39 @@ struct BenchCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     let endpoints = try connection.resolved(dialer: dialer)
-    // Fails early, and with a sentence, when nobody is there.
+    // Fail early with a clear error if the cluster is unreachable.
     _ = try await connection.client(dialer: dialer).status()
-    var plan = BenchPlan(
+    var plan = BenchmarkPlan(
       endpoints: endpoints, timeout: connection.timeout.duration, encryption: dialer.transport,
       monitor: TerminalMonitor())
     plan.authorization = dialer.credentials.current?.authorization
     plan.length = count.map { .requests($0) } ?? .time(.seconds(seconds ?? 10))
-    (plan.work, plan.rate, plan.drops) = (kind, rate, drop)
+    (plan.work, plan.rate, plan.dropsLateRequests) = (kind, rate, drop)
     (plan.connections, plan.idleConnections) = (connections, idle)
     (plan.keys, plan.prefix, plan.valueSize) = (keys, prefix.bytes, valueSize)
-    Interruption.watch()
+    InterruptSignal.watch()
     if fill {
       var filling = plan
       (filling.work, filling.length, filling.rate) = (.fill, .requests(keys), nil)
-      let tally = try await Bench.run(filling, threads: threads)
-      guard tally.refused + tally.lost == 0 else {
+      let results = try await BenchmarkRunner.run(filling, threads: threads)
+      guard results.refused + results.lost == 0 else {
         throw CommandFailure(
-          "\(tally.refused + tally.lost) of \(keys) keys could not be written: "
-            + (tally.refusal ?? "see kvctl status"))
+          "\(results.refused + results.lost) of \(keys) keys could not be written: "
+            + (results.rejection ?? "see kvctl status"))
       }
     }
-    if Interruption.isRequested { plan.length = .requests(0) }
-    let report = BenchReport(plan: plan, tally: try await Bench.run(plan, threads: threads))
+    if InterruptSignal.isRequested { plan.length = .requests(0) }
+    let report = BenchReport(
+      plan: plan, results: try await BenchmarkRunner.run(plan, threads: threads))
     try Printer.print(as: output.format, json: report.document, report.lines)
-    if report.tally.puts.count + report.tally.gets.count == 0, let refusal = report.tally.refusal {
-      throw CommandFailure("no request for the keys under --prefix succeeded: \(refusal)")
+    if report.results.puts.count + report.results.gets.count == 0,
+      let rejection = report.results.rejection
+    {
+      throw CommandFailure("no request for the keys under --prefix succeeded: \(rejection)")
     }
   }
 
-  private var kind: BenchPlan.Work {
+  private var kind: BenchmarkPlan.Workload {
     switch work {
     case .put: .put
     case .get: .get

@@ -6,7 +6,8 @@ struct ClusterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cluster", abstract: "Run a local cluster; upgrade a cluster or enable TLS.",
     subcommands: [
-      ClusterInit.self, ClusterUp.self, Down.self, ClusterUpgrade.self, ClusterSecure.self,
+      ClusterInitCommand.self, ClusterUpCommand.self, Down.self, ClusterUpgradeCommand.self,
+      ClusterSecureCommand.self,
       Secret.self,
     ])
 
@@ -47,15 +48,16 @@ struct ClusterCommand: AsyncParsableCommand {
           kvctl cluster down --data restored
         """)
 
-    @OptionGroup var place: ClusterDirectory
+    @OptionGroup var dataDirectory: DataDirectoryOptions
 
     func run() async throws {
-      let directory = try Paths.absolute(place.data)
-      let places = try LocalCluster.dataDirectories(directory)
-      if places.isEmpty {
-        Terminal.complain("there is no cluster in \(directory); specify its directory with --data")
+      let directory = try Paths.absolute(dataDirectory.data)
+      let paths = try LocalCluster.dataDirectories(directory)
+      if paths.isEmpty {
+        Terminal.printError(
+          "there is no cluster in \(directory); specify its directory with --data")
       }
-      let (ended, killed) = try await ClusterShutdown(of: places).finish()
+      let (ended, killed) = try await ClusterShutdown(of: paths).finish()
       var printer = Printer()
       try printer.line(ended == 0 ? "nothing was running" : "stopped \(ended) nodes")
       if !killed.isEmpty {

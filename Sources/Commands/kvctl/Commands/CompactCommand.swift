@@ -46,7 +46,8 @@ struct CompactCommand: AsyncParsableCommand {
         ? #"{"oldest":\#(oldest.number)}"# : "history begins at revision \(oldest.number)")
   }
 
-  /// Returns where history begins then: later than asked for where it was shorter already.
+  /// Returns the oldest retained revision, which is later than requested if the history was already
+  /// shorter.
   private static func compact(
     _ client: KeyValueClient, keeping count: UInt64
   ) async throws(ClientError) -> Revision {

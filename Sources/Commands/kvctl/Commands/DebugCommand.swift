@@ -49,7 +49,7 @@ struct DebugCommand: AsyncParsableCommand {
 
   private func section(
     _ title: String, _ text: [UInt8], _ printer: inout Printer
-  ) throws(OutputFault) {
+  ) throws(OutputError) {
     try printer.line("\n== \(title)")
     try printer.line(text)
   }

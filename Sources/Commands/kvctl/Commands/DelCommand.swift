@@ -17,9 +17,9 @@ struct DelCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
-  var key: KeyText?
+  var key: KeyArgument?
   @Option(help: "Delete all keys with this prefix (accepts escapes such as \\xHH).")
-  var prefix: KeyText?
+  var prefix: KeyArgument?
   @OptionGroup var bounds: RangeOptions
   @Flag(help: "Allow a range that covers all keys.")
   var all = false
@@ -30,23 +30,23 @@ struct DelCommand: AsyncParsableCommand {
     let range = try chosenRange()
     let client = try connection.client(dialer: Dialer())
     if range == .all { try await confirm(client) }
-    let answer = try await client.delete(range, all: range == .all)
+    let response = try await client.delete(range, all: range == .all)
     var printer = Printer()
     switch output.format {
     case .simple, .table:
-      try printer.line("deleted \(answer.count), revision \(answer.revision.number)")
+      try printer.line("deleted \(response.count), revision \(response.revision.number)")
     case .json:
-      try printer.line(#"{"deleted":\#(answer.count),"revision":\#(answer.revision.number)}"#)
+      try printer.line(#"{"deleted":\#(response.count),"revision":\#(response.revision.number)}"#)
     }
     try printer.flush()
-    if answer.count == 0 {
+    if response.count == 0 {
       throw CommandFailure("no such key, nothing was deleted", status: .negative)
     }
   }
 
   private func confirm(_ client: KeyValueClient) async throws {
     guard !all else { return }
-    guard Terminal.canAsk else {
+    guard Terminal.isInteractive else {
       throw CommandFailure(
         "the range covers every key in the cluster; add --all to delete them all; nothing "
           + "was deleted",
@@ -54,8 +54,8 @@ struct DelCommand: AsyncParsableCommand {
     }
     let count = try await client.page(RangeQuery(range: .all, content: .countOnly)).count
     let cluster = try await client.status().cluster
-    try Terminal.ask(
-      "This deletes all \(Figures.grouped(count)) keys of cluster \(cluster).", toType: "all")
+    try Terminal.requireConfirmation(
+      "This deletes all \(NumberFormat.grouped(count)) keys of cluster \(cluster).", toType: "all")
   }
 
   private func chosenRange() throws -> KeyRange {

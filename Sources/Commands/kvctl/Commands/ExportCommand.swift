@@ -16,7 +16,7 @@ struct ExportCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Export only keys with this prefix (accepts escapes such as \\xHH).")
-  var prefix: KeyText?
+  var prefix: KeyArgument?
   @Flag(help: "Omit keys attached to a lease: locks, sessions and keys with a TTL.")
   var skipLeased = false
   @OptionGroup var bounds: RangeOptions
@@ -34,19 +34,19 @@ struct ExportCommand: AsyncParsableCommand {
     // On a terminal, the records themselves show the progress.
     let showsProgress = !Terminal.Stream.output.isTerminal
     var count = 0
-    let leased = try await Export.run(
+    let leased = try await KeyExporter.run(
       query, from: client, consistency: read.consistency, skipsLeased: skipLeased
     ) { record in
       try printer.line(record)
       count += 1
       if showsProgress, count % 1000 == 0 {
-        monitor.update(share: nil, "exported \(Figures.grouped(count)) keys")
+        monitor.update(share: nil, "exported \(NumberFormat.grouped(count)) keys")
       }
     }
     try printer.flush()
     guard leased > 0 else { return }
     monitor.warn(
-      "the export includes \(Figures.counted(leased, "key")) attached to a lease (such as "
+      "the export includes \(NumberFormat.counted(leased, "key")) attached to a lease (such as "
         + "locks), which would never expire after an import; use --skip-leased to omit leased "
         + "keys")
   }

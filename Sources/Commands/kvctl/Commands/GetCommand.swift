@@ -5,7 +5,7 @@ internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
 
-/// How fresh a read must be, and of which time.
+/// The consistency level of a read, and the revision or time to read at.
 struct ReadOptions: ParsableArguments {
   @Flag(help: "Read the node's local state: faster, but possibly stale (etcd: serializable).")
   var stale = false
@@ -32,7 +32,7 @@ struct ReadOptions: ParsableArguments {
     }
   }
 
-  /// Nil: the present.
+  /// The revision to read at, or nil for the latest.
   func wantedRevision(_ client: KeyValueClient) async throws(ClientError) -> Revision? {
     guard let at else { return revision.map { Revision($0) } }
     return try await client.moment(at: at.time).revision
@@ -57,7 +57,7 @@ struct GetCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
-  var key: KeyText
+  var key: KeyArgument
   @OptionGroup var read: ReadOptions
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

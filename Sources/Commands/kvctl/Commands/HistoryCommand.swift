@@ -19,7 +19,7 @@ struct HistoryCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
-  var key: KeyText
+  var key: KeyArgument
   @Option(help: "Maximum number of versions.")
   var limit = 20
   @OptionGroup var connection: ConnectionOptions
@@ -44,7 +44,7 @@ struct HistoryCommand: AsyncParsableCommand {
         status: .negative)
     }
     while true {
-      // A cluster that has not been upgraded knows no times.
+      // A cluster that has not been upgraded records no revision timestamps.
       let time = try? await client.moment(of: version.modRevision).time
       versions.append((version, time))
       guard versions.count < limit, version.modRevision > version.createRevision,
@@ -54,11 +54,11 @@ struct HistoryCommand: AsyncParsableCommand {
     }
     try print(versions, deletion)
     if versions.count == limit, version.version > 1 {
-      Terminal.complain("stopped at --limit \(limit); raise it to see older versions")
+      Terminal.printError("stopped at --limit \(limit); raise it to see older versions")
     }
   }
 
-  /// Nil when it is not kept any more.
+  /// Returns the version that preceded `item`, or nil if it has been compacted.
   private func version(
     before item: KeyValue, _ client: KeyValueClient
   ) async throws(ClientError) -> KeyValue? {

@@ -74,15 +74,15 @@ struct ImportCommand: AsyncParsableCommand {
       try SnapshotSource.rejectEtcdSnapshot(at: load.file)
       return try await load.run(expectsJSON: true, dialer: dialer)
     }
-    let places = try load.access.resolve(load.endpoints, dialer: dialer)
-    guard !places.contains(endpoint) else {
+    let endpoints = try load.access.resolve(load.endpoints, dialer: dialer)
+    guard !endpoints.contains(endpoint) else {
       throw CommandFailure(
         "\(endpoint) is the destination cluster; specify the etcd endpoint with --from-etcd",
         status: .usage)
     }
     let client = KeyValueClient(
-      ClientConfiguration(toward: places, deadline: load.timeout.duration, dialer: dialer))
-    // It answers, before anything is asked of the other one.
+      ClientConfiguration(toward: endpoints, deadline: load.timeout.duration, dialer: dialer))
+    // Check that the destination responds before contacting etcd.
     _ = try await client.status()
     var source = endpoint
     if etcdCacert != nil || etcdCert != nil { source.isSecure = true }
@@ -94,14 +94,15 @@ struct ImportCommand: AsyncParsableCommand {
       // Never from $QUOIN_PASSWORD_FILE, which holds the password of another cluster.
       let (user, password) =
         try text.contains(":")
-        ? SignIn.nameAndPassword(text) : (text, Terminal.askSecret("etcd password for \(text): "))
+        ? CredentialResolver.nameAndPassword(text)
+        : (text, Terminal.readSecret("etcd password for \(text): "))
       return EtcdSource.Login(user: user, password: password)
     }
-    var work = try await EtcdImport(
+    var importer = try await EtcdImport(
       from: source, encryption: encryption, login: login, to: client, prunes: prune,
       monitor: TerminalMonitor())
-    Interruption.watch()
-    try await work.run(following: follow) { line in
+    InterruptSignal.watch()
+    try await importer.run(following: follow) { line in
       try Printer.print(line)
     }
   }

@@ -56,9 +56,9 @@ struct LeaderCommand: AsyncParsableCommand {
         """)
 
     @Argument(help: "ID of the new leader.")
-    var id: NodeText?
+    var id: NodeIDArgument?
     @Option(help: ArgumentHelp("Same as the <id> argument.", valueName: "id"))
-    var to: NodeText?
+    var to: NodeIDArgument?
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
@@ -73,12 +73,12 @@ struct LeaderCommand: AsyncParsableCommand {
 
     func run() async throws {
       let dialer = Dialer()
-      // Not through the virtual address: the transfer closes it, and the answer would be lost.
-      let patience = min(connection.timeout.duration, .milliseconds(1500))
+      // Avoid the VIP: the transfer moves it, which would lose the response.
+      let timeout = min(connection.timeout.duration, .milliseconds(1500))
       let view = try await ClusterView.gather(
-        connection.resolved(dialer: dialer), timeout: patience, dialer: dialer)
+        connection.resolved(dialer: dialer), timeout: timeout, dialer: dialer)
       var configuration = try connection.configuration(dialer: dialer)
-      configuration.endpoints = await view.endpoints(within: patience, dialer: dialer)
+      configuration.endpoints = await view.endpoints(within: timeout, dialer: dialer)
       configuration.replyTimeout = configuration.deadline
       let successor = try await KeyValueClient(configuration).transferLeadership(to: target)
       try Printer.print(

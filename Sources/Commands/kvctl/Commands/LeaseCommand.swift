@@ -8,13 +8,14 @@ struct LeaseCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "lease", abstract: "Grant, renew and revoke leases.",
     subcommands: [
-      LeaseGrant.self, LeaseRenew.self, LeaseKeep.self, LeaseRevoke.self, LeaseList.self,
-      LeaseGet.self,
+      LeaseGrantCommand.self, LeaseRenewCommand.self, LeaseKeepAliveCommand.self,
+      LeaseRevokeCommand.self, LeaseListCommand.self,
+      LeaseGetCommand.self,
     ])
 }
 
-/// A lease is named by its number.
-struct LeaseText: ExpressibleByArgument, Sendable {
+/// A lease ID on the command line: a positive decimal number.
+struct LeaseIDArgument: ExpressibleByArgument, Sendable {
   let id: LeaseID
 
   init?(argument: String) {
@@ -23,7 +24,7 @@ struct LeaseText: ExpressibleByArgument, Sendable {
   }
 }
 
-struct LeaseGrant: AsyncParsableCommand {
+struct LeaseGrantCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "grant", abstract: "Grant a lease and print its ID.",
     discussion: """
@@ -34,7 +35,7 @@ struct LeaseGrant: AsyncParsableCommand {
       """)
 
   @Argument(help: "Time to live (TTL) after each renewal: 10s, 5m, 1h.")
-  var ttl: TimeText
+  var ttl: DurationArgument
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
@@ -43,7 +44,7 @@ struct LeaseGrant: AsyncParsableCommand {
   }
 }
 
-struct LeaseRenew: AsyncParsableCommand {
+struct LeaseRenewCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "renew", abstract: "Renew a lease once, resetting its TTL.",
     discussion: """
@@ -54,7 +55,7 @@ struct LeaseRenew: AsyncParsableCommand {
       """)
 
   @Argument(help: "Lease ID.")
-  var lease: LeaseText
+  var lease: LeaseIDArgument
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
@@ -63,7 +64,7 @@ struct LeaseRenew: AsyncParsableCommand {
   }
 }
 
-struct LeaseKeep: AsyncParsableCommand {
+struct LeaseKeepAliveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "keep", abstract: "Keep a lease alive until Ctrl-C.",
     discussion: """
@@ -74,7 +75,7 @@ struct LeaseKeep: AsyncParsableCommand {
       """)
 
   @Argument(help: "Lease ID.")
-  var lease: LeaseText
+  var lease: LeaseIDArgument
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
@@ -90,7 +91,7 @@ struct LeaseKeep: AsyncParsableCommand {
   }
 }
 
-struct LeaseRevoke: AsyncParsableCommand {
+struct LeaseRevokeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "revoke", abstract: "Revoke a lease and delete its keys.",
     discussion: """
@@ -101,13 +102,13 @@ struct LeaseRevoke: AsyncParsableCommand {
       """)
 
   @Argument(help: "Lease ID.")
-  var lease: LeaseText
+  var lease: LeaseIDArgument
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws { try await connection.client(dialer: Dialer()).revokeLease(lease.id) }
 }
 
-struct LeaseList: AsyncParsableCommand {
+struct LeaseListCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "ls", abstract: "List active leases.",
     discussion: """
@@ -128,7 +129,7 @@ struct LeaseList: AsyncParsableCommand {
     case .table:
       var table = Table([("LEASE", .right), ("TTL", .right), ("LEFT", .right)])
       for lease in leases {
-        table.add(["\(lease.id.number)", lease.whole, Figures.seconds(lease.secondsLeft)])
+        table.add(["\(lease.id.number)", lease.ttlText, NumberFormat.seconds(lease.secondsLeft)])
       }
       for line in table.lines { try printer.line(line) }
     }
@@ -136,7 +137,7 @@ struct LeaseList: AsyncParsableCommand {
   }
 }
 
-struct LeaseGet: AsyncParsableCommand {
+struct LeaseGetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "get", abstract: "Show a lease's remaining TTL and attached keys.",
     discussion: """
@@ -147,7 +148,7 @@ struct LeaseGet: AsyncParsableCommand {
       """)
 
   @Argument(help: "Lease ID.")
-  var lease: LeaseText
+  var lease: LeaseIDArgument
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
@@ -159,7 +160,7 @@ struct LeaseGet: AsyncParsableCommand {
     if output.format == .json {
       try printer.line(found.json(withKeys: true))
     } else {
-      try printer.line("\(Figures.seconds(found.secondsLeft)) left of \(found.whole)")
+      try printer.line("\(NumberFormat.seconds(found.secondsLeft)) left of \(found.ttlText)")
       for key in found.keys { try printer.line(EscapedText.string(key)) }
     }
     try printer.flush()
@@ -167,11 +168,11 @@ struct LeaseGet: AsyncParsableCommand {
 }
 
 extension LeaseView {
-  fileprivate var whole: String { Figures.seconds(Double(timeToLive) / 1000) }
+  fileprivate var ttlText: String { NumberFormat.seconds(Double(timeToLive) / 1000) }
   fileprivate var secondsLeft: Double { Double(left) / 1000 }
 
-  /// What was granted or renewed.
-  fileprivate func print(as format: OutputFormat) throws(OutputFault) {
+  /// Prints the result of a grant or renewal.
+  fileprivate func print(as format: OutputFormat) throws(OutputError) {
     var printer = Printer()
     switch format {
     case .simple, .table: try printer.line("\(id.number)")

@@ -48,7 +48,7 @@ struct LoadCommand: AsyncParsableCommand {
       valueName: "name"))
   var encoding: TextEncoding?
   @Option(help: ArgumentHelp("CSV field separator: a character, or tab.", valueName: "character"))
-  var separator: TableSeparator?
+  var separator: CSVSeparator?
   @Flag(inversion: .prefixedNo, help: "Whether the first TSV or CSV row is a header.")
   var header: Bool?
   @Option(help: "Record progress in this file, and resume from it.")
@@ -61,7 +61,7 @@ struct LoadCommand: AsyncParsableCommand {
   var endpoints: String?
   @OptionGroup var access: AccessOptions
   @Option(help: ArgumentHelp("Timeout for each record, including retries.", valueName: "time"))
-  var timeout = TimeText(.seconds(60))
+  var timeout = DurationArgument(.seconds(60))
   @OptionGroup var output: OutputOptions
 
   func validate() throws {
@@ -78,40 +78,42 @@ struct LoadCommand: AsyncParsableCommand {
       ClientConfiguration(
         toward: try access.resolve(endpoints, dialer: dialer), deadline: timeout.duration,
         dialer: dialer))
-    let state = try state.map { path throws(CommandFailure) in try Destination.regularFile(path) }
-    let resuming: LoadState? = try state.flatMap { path throws(CommandFailure) in
-      try LoadState.read(path)
+    let state = try state.map { path throws(CommandFailure) in
+      try OutputDestination.regularFile(path)
+    }
+    let resuming: LoadCheckpoint? = try state.flatMap { path throws(CommandFailure) in
+      try LoadCheckpoint.read(path)
     }
     var source = RecordSource(
       try TextInput(file, encoding: encoding),
-      RecordOptions(
+      RecordParsingOptions(
         format: format, separator: separator, hasHeader: header, expectsJSON: expectsJSON))
-    Interruption.watch()
-    let sizes = try await RecordSizes.of(client)
+    InterruptSignal.watch()
+    let sizes = try await RecordSizeLimits.of(client)
     do throws(CommandFailure) {
       try source.check(sizes)
     } catch {
       throw CommandFailure("\(error.message) (nothing was written)", status: error.status)
     }
-    if let note = source.note { Terminal.complain(note) }
+    if let note = source.note { Terminal.printError(note) }
     let start = ContinuousClock.now
-    var loader = try Loader(
+    var loader = try BulkLoader(
       client, source, inFlight: inFlight, cluster: try await client.status().cluster,
       statePath: state, resuming: resuming, monitor: TerminalMonitor())
     let result = try await loader.run()
     try print(result, seconds: (ContinuousClock.now - start) / .seconds(1))
   }
 
-  private func print(_ result: Loader.Result, seconds: Double) throws(OutputFault) {
+  private func print(_ result: BulkLoader.Result, seconds: Double) throws(OutputError) {
     let rate = Double(result.loaded) / max(0.001, seconds)
     var printer = Printer()
     switch output.format {
     case .simple, .table:
       let skipped =
-        result.skipped > 0 ? ", skipped \(Figures.grouped(result.skipped)) already loaded" : ""
+        result.skipped > 0 ? ", skipped \(NumberFormat.grouped(result.skipped)) already loaded" : ""
       try printer.line(
-        "loaded \(Figures.grouped(result.loaded)) records, \(Figures.bytes(result.bytes)), in "
-          + "\(Figures.seconds(seconds)) (\(Figures.grouped(Int(rate)))/s)\(skipped)")
+        "loaded \(NumberFormat.grouped(result.loaded)) records, \(NumberFormat.bytes(result.bytes)), in "
+          + "\(NumberFormat.seconds(seconds)) (\(NumberFormat.grouped(Int(rate)))/s)\(skipped)")
     case .json:
       var writer = JSONWriter()
       writer.beginObject()
@@ -128,5 +130,5 @@ struct LoadCommand: AsyncParsableCommand {
 }
 
 extension RecordFormat: ExpressibleByArgument {}
-extension TableSeparator: ExpressibleByArgument {}
+extension CSVSeparator: ExpressibleByArgument {}
 extension TextEncoding: ExpressibleByArgument {}

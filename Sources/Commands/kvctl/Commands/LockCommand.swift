@@ -27,17 +27,17 @@ struct LockCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Lock name (accepts escapes such as \\xHH).")
-  var name: KeyText
-  @OptionGroup var holding: HoldingOptions
+  var name: KeyArgument
+  @OptionGroup var holding: LockOptions
   @Option(help: "Number of concurrent holders (a semaphore). All clients must use the same number.")
   var slots = 1
-  @OptionGroup var stop: StopOptions
+  @OptionGroup var stop: CommandStopOptions
   @OptionGroup var connection: ConnectionOptions
   @Argument(parsing: .postTerminator, help: "Command to run, after --.")
   var command: [String] = []
 
   func validate() throws {
-    try HoldingOptions.check(name)
+    try LockOptions.check(name)
     guard (1...1000).contains(slots) else {
       throw ValidationError("--slots must be between 1 and 1000.")
     }
@@ -45,7 +45,7 @@ struct LockCommand: AsyncParsableCommand {
 
   func run() async throws {
     let request = LockRequest(
-      timeToLive: holding.ttl.duration, wait: holding.patience, slots: slots)
+      timeToLive: holding.ttl.duration, wait: holding.timeout, slots: slots)
     let lock = try await connection.client(dialer: Dialer()).lock(name.bytes, request)
     try await stop.run(command, holding: lock)
   }
@@ -64,33 +64,33 @@ struct ElectCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Election name (accepts escapes such as \\xHH).")
-  var name: KeyText
+  var name: KeyArgument
   @Argument(help: "Value to publish as leader, such as this host's address.")
   var value: String
-  @OptionGroup var holding: HoldingOptions
-  @OptionGroup var stop: StopOptions
+  @OptionGroup var holding: LockOptions
+  @OptionGroup var stop: CommandStopOptions
   @OptionGroup var connection: ConnectionOptions
   @Argument(parsing: .postTerminator, help: "Command to run, after --.")
   var command: [String] = []
 
-  func validate() throws { try HoldingOptions.check(name) }
+  func validate() throws { try LockOptions.check(name) }
 
   func run() async throws {
-    let request = LockRequest(timeToLive: holding.ttl.duration, wait: holding.patience)
+    let request = LockRequest(timeToLive: holding.ttl.duration, wait: holding.timeout)
     let leadership = try await connection.client(dialer: Dialer()).campaign(
       name.bytes, value: value, request)
     try await stop.run(command, holding: leadership)
   }
 }
 
-/// How long to wait for a lock, and how long it lasts without news of its holder.
-struct HoldingOptions: ParsableArguments {
+/// A lock's TTL and the maximum time to wait for it.
+struct LockOptions: ParsableArguments {
   @Option(help: "TTL of the lease, which expires if kvctl stops renewing it.")
-  var ttl = TimeText(.seconds(10))
+  var ttl = DurationArgument(.seconds(10))
   @Option(help: "Maximum time to wait, or 0 to try once. Default: no limit.")
-  var wait: WaitText?
+  var wait: WaitDurationArgument?
 
-  static func check(_ name: KeyText) throws {
+  static func check(_ name: KeyArgument) throws {
     guard name.bytes.isEmpty else { return }
     throw ValidationError("The lock or election name is empty; check for an unset shell variable.")
   }
@@ -99,6 +99,6 @@ struct HoldingOptions: ParsableArguments {
     guard ttl.duration >= .seconds(1) else { throw ValidationError("--ttl must be at least 1s.") }
   }
 
-  /// A year is as long as it takes.
-  var patience: Duration { wait?.duration ?? .seconds(365 * 86_400) }
+  /// The time to wait for the lock. One year represents no limit.
+  var timeout: Duration { wait?.duration ?? .seconds(365 * 86_400) }
 }

@@ -21,7 +21,7 @@ struct LsCommand: AsyncParsableCommand {
     aliases: ["list"])
 
   @Argument(help: "List only keys with this prefix (accepts escapes such as \\xHH).")
-  var prefix: KeyText?
+  var prefix: KeyArgument?
   @OptionGroup var bounds: RangeOptions
   @Option(help: "Maximum number of keys.")
   var limit: UInt32?
@@ -54,7 +54,7 @@ struct LsCommand: AsyncParsableCommand {
     }
   }
 
-  private func printCount(_ count: UInt64) throws(OutputFault) {
+  private func printCount(_ count: UInt64) throws(OutputError) {
     try Printer.print(output.format == .json ? #"{"count":\#(count)}"# : "\(count)")
   }
 

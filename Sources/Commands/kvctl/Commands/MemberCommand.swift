@@ -13,8 +13,9 @@ struct MemberCommand: AsyncParsableCommand {
       lost its disk is resynchronized automatically.
       """,
     subcommands: [
-      List.self, MemberAdd.self, MemberReplace.self, MemberAddress.self, Promote.self, Demote.self,
-      Remove.self, MemberTrim.self, MemberToken.self, MemberJoin.self,
+      List.self, MemberAddCommand.self, MemberReplaceCommand.self, MemberAddressCommand.self,
+      Promote.self, Demote.self,
+      Remove.self, MemberTrimCommand.self, MemberTokenCommand.self, MemberJoinCommand.self,
     ],
     defaultSubcommand: List.self)
 
@@ -49,15 +50,15 @@ struct MemberCommand: AsyncParsableCommand {
           kvctl member promote 5
         """)
 
-    @Argument(help: "Node ID.") var id: NodeText
-    @OptionGroup var waiting: WaitingOptions
+    @Argument(help: "Node ID.") var id: NodeIDArgument
+    @OptionGroup var waiting: MembershipWaitOptions
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
       try await client.promoteMember(NodeID(id.number))
-      try await waiting.arrive(NodeID(id.number), as: .voter, client, output.format)
+      try await waiting.waitForMember(NodeID(id.number), as: .voter, client, output.format)
     }
   }
 
@@ -69,15 +70,15 @@ struct MemberCommand: AsyncParsableCommand {
           kvctl member demote 5
         """)
 
-    @Argument(help: "Node ID.") var id: NodeText
-    @OptionGroup var waiting: WaitingOptions
+    @Argument(help: "Node ID.") var id: NodeIDArgument
+    @OptionGroup var waiting: MembershipWaitOptions
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
       try await client.demoteMember(NodeID(id.number))
-      try await waiting.arrive(NodeID(id.number), as: .learner, client, output.format)
+      try await waiting.waitForMember(NodeID(id.number), as: .learner, client, output.format)
     }
   }
 
@@ -92,8 +93,8 @@ struct MemberCommand: AsyncParsableCommand {
           kvctl member remove 3
         """)
 
-    @Argument(help: "Node ID.") var id: NodeText
-    @OptionGroup var waiting: WaitingOptions
+    @Argument(help: "Node ID.") var id: NodeIDArgument
+    @OptionGroup var waiting: MembershipWaitOptions
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var output: OutputOptions
 
@@ -109,9 +110,9 @@ struct MemberCommand: AsyncParsableCommand {
         return endpoint
       }
       configuration.endpoints = others + configuration.endpoints
-      try await waiting.arrive(
+      try await waiting.waitForMember(
         NodeID(id.number), as: .stranger, KeyValueClient(configuration), output.format)
-      Terminal.complain(
+      Terminal.printError(
         "stop node \(id) and wipe its data directory (delete its contents). The node may not "
           + "know that it was removed. If another node were started from an old copy of its "
           + "data, the two could elect a second leader"

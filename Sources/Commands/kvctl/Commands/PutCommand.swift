@@ -5,7 +5,7 @@ internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
 
-/// Where a value comes from.
+/// The source of a value: an argument, standard input or a file.
 struct ValueOptions: ParsableArguments {
   @Argument(help: "Value, stored verbatim, or - to read standard input.")
   var value: String?
@@ -50,14 +50,14 @@ struct PutCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
-  var key: KeyText
+  var key: KeyArgument
   @OptionGroup var value: ValueOptions
   @Option(help: "Delete the key after this time unless it is written again: 30s, 5m, 1h.")
-  var ttl: TimeText?
+  var ttl: DurationArgument?
   @Option(help: "Attach the key to the lease with this ID.")
-  var lease: LeaseText?
+  var lease: LeaseIDArgument?
   @Option(help: "Write only while this lock is held (fencing): $QUOIN_LOCK from kvctl lock.")
-  var lock: LockText?
+  var lock: LockTokenArgument?
   @Flag(help: "Also print the previous value.")
   var prev = false
   @Flag(help: "Retry after a lost response, even below feature level 2.")
@@ -72,10 +72,10 @@ struct PutCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let answer = try await connection.client(dialer: Dialer()).put(
+    let response = try await connection.client(dialer: Dialer()).put(
       key.bytes, value.bytes(), lease: lease?.id, timeToLive: ttl?.duration, holding: lock?.proof,
       wantsPrevious: prev, ifUnknown: resend ? .sendAgain : .fail)
-    try answer.print(as: output.format)
+    try response.print(as: output.format)
   }
 }
 
@@ -91,7 +91,7 @@ struct CasCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Key (accepts escapes such as \\xHH).")
-  var key: KeyText
+  var key: KeyArgument
   @OptionGroup var value: ValueOptions
   @Option(help: "Require this modification revision, as shown by get -o json.")
   var revision: UInt64?
@@ -108,14 +108,14 @@ struct CasCommand: AsyncParsableCommand {
 
   func run() async throws {
     let condition = revision.map { PutCondition.modRevision(Revision($0)) } ?? .absent
-    let answer = try await connection.client(dialer: Dialer()).put(
+    let response = try await connection.client(dialer: Dialer()).put(
       key.bytes, value.bytes(), if: condition)
-    try answer.print(as: output.format)
+    try response.print(as: output.format)
   }
 }
 
-extension PutAnswer {
-  fileprivate func print(as format: OutputFormat) throws(OutputFault) {
+extension PutResponse {
+  fileprivate func print(as format: OutputFormat) throws(OutputError) {
     var printer = Printer()
     switch format {
     case .simple:

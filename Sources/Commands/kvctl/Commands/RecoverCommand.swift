@@ -16,10 +16,10 @@ struct RecoverCommand: ParsableCommand {
       have writes that the recovery lacks, so move its data directory aside before you add it \
       again with kvctl member add. See docs/guides/RECOVERY.md for the full procedure.
       """,
-    subcommands: [Plan.self, Apply.self, RecoverAddress.self, RecoverDismiss.self])
+    subcommands: [Plan.self, Apply.self, RecoverAddressCommand.self, RecoverDismissCommand.self])
 
-  /// The directories that are left.
-  struct Subject: ParsableArguments {
+  /// The data directories of the surviving nodes.
+  struct DirectoryArguments: ParsableArguments {
     @Argument(
       help: ArgumentHelp(
         "Data directories of stopped nodes, such as /var/lib/quoin/n1.", valueName: "dir"))
@@ -27,7 +27,7 @@ struct RecoverCommand: ParsableCommand {
 
     func warnIfSuperseded() {
       for warning in directories.compactMap(EpochDismissal.warningBeforeRecovery) {
-        Terminal.complain(warning)
+        Terminal.printError(warning)
       }
     }
 
@@ -50,12 +50,12 @@ struct RecoverCommand: ParsableCommand {
           kvctl recover plan /var/lib/quoin/n1 copies/n2
         """)
 
-    @OptionGroup var subject: Subject
+    @OptionGroup var subject: DirectoryArguments
     @OptionGroup var output: OutputOptions
 
     func run() throws {
-      for directory in subject.directories { try StoppedNodes.checkIsIdle(directory) }
-      let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
+      for directory in subject.directories { try OfflineNodeOperations.checkIsIdle(directory) }
+      let plan = try RecoveryPlan(subject.directories.map(SurvivingReplica.init(reading:)))
       let state = try ReplayedState(plan)
       subject.warnIfSuperseded()
       try Printer.print(as: output.format, json: plan.document(state), plan.lines(state))
@@ -77,7 +77,7 @@ struct RecoverCommand: ParsableCommand {
           kvctl recover apply /var/lib/quoin/n1 copies/n2 --keep-node 1 --yes
         """)
 
-    @OptionGroup var subject: Subject
+    @OptionGroup var subject: DirectoryArguments
     @Option(
       help: ArgumentHelp(
         "IDs of the nodes to keep as members. Default: all specified nodes.",
@@ -92,31 +92,31 @@ struct RecoverCommand: ParsableCommand {
 
     func run() async throws {
       let kept = try NodeList.parse(keepNode, option: "--keep-node")
-      let locks = try subject.directories.map(StoppedNodes.lock)
+      let locks = try subject.directories.map(OfflineNodeOperations.lock)
       defer { withExtendedLifetime(locks) {} }
-      let places = try subject.directories.map(PreparedEpoch.Directory.init(reading:))
+      let states = try subject.directories.map(StagedRecovery.Directory.init(reading:))
       var printer = Printer()
-      switch try PreparedEpoch.decide(places) {
+      switch try StagedRecovery.decide(states) {
       case .finish(let directories):
-        try directories.forEach(RecoveryApplication.finish)
+        try directories.forEach(RecoveryExecutor.finish)
         try printer.line("completed an interrupted recovery in \(directories.count) directories")
-      case .anew:
-        let plan = try RecoveryPlan(subject.directories.map(SurvivingCopy.init(reading:)))
+      case .restart:
+        let plan = try RecoveryPlan(subject.directories.map(SurvivingReplica.init(reading:)))
         let state = try ReplayedState(plan)
-        let application = try RecoveryApplication(plan, state, keeping: kept)
+        let executor = try RecoveryExecutor(plan, state, keeping: kept)
         for line in plan.lines(state, withNext: false) { try printer.line(line) }
         try printer.flush()
         subject.warnIfSuperseded()
-        try refuseNeedless(plan)
+        try checkRecoveryIsNeeded(plan)
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
-        // After the prompt, because a member may start while that is waiting.
+        // Probe after the prompt, because a member may start while the prompt is open.
         try await plan.requireStoppedMembers(
           ignoresRunning: ignoreRunning, monitor: TerminalMonitor(), dialer: Dialer())
-        try application.run()
-        let voters = application.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
+        try executor.run()
+        let voters = executor.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
         try printer.line("created recovery epoch \(plan.nextCluster.epoch) with voters \(voters)")
         try printer.line(
-          "revision   new writes continue after revision \(application.state.revision.number)")
+          "revision   new writes continue after revision \(executor.state.revision.number)")
       }
       try printer.line(
         """
@@ -127,7 +127,7 @@ struct RecoverCommand: ParsableCommand {
       try printer.flush()
     }
 
-    private func refuseNeedless(_ plan: RecoveryPlan) throws(CommandFailure) {
+    private func checkRecoveryIsNeeded(_ plan: RecoveryPlan) throws(CommandFailure) {
       guard plan.hasQuorum, !despiteQuorum else { return }
       throw CommandFailure(
         "these directories form a quorum, so no recovery is needed; start their nodes "
@@ -139,14 +139,14 @@ struct RecoverCommand: ParsableCommand {
 
 extension Terminal {
   /// Throws unless the operator confirms the start of an epoch.
-  static func confirm(epoch: UInt64, _ question: String? = nil) throws(CommandFailure) {
-    guard canAsk else {
+  static func confirm(epoch: UInt64, _ prompt: String? = nil) throws(CommandFailure) {
+    guard isInteractive else {
       throw CommandFailure(
         "cannot prompt without a terminal: review the plan, then repeat with --yes; nothing was "
           + "changed",
         status: .usage)
     }
-    let start = question.map { $0 + " " } ?? ""
-    try ask("\n\(start)This starts recovery epoch \(epoch).", toType: "\(epoch)")
+    let start = prompt.map { $0 + " " } ?? ""
+    try requireConfirmation("\n\(start)This starts recovery epoch \(epoch).", toType: "\(epoch)")
   }
 }

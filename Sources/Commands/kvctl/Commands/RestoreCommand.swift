@@ -38,7 +38,7 @@ struct RestoreCommand: AsyncParsableCommand {
   @Option(help: "Save the state to this snapshot file, or - for standard output.")
   var file: String?
   @Option(help: "Restore the keys with this prefix in the running cluster.")
-  var prefix: KeyText?
+  var prefix: KeyArgument?
   @Flag(help: "Allow an empty prefix, which restores all keys.")
   var all = false
   @Flag(help: "With --prefix: print the changes without applying them.")
@@ -58,11 +58,11 @@ struct RestoreCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let destination = try file.map { path throws(CommandFailure) in try Destination(path) }
-    if let destination, let path = destination.path, FileKind.of(path) != .nothing {
+    let destination = try file.map { path throws(CommandFailure) in try OutputDestination(path) }
+    if let destination, let path = destination.path, FileKind.of(path) != .missing {
       throw CommandFailure("\(destination.name) already exists; specify a new file", status: .usage)
     }
-    guard let destination else { return try await checkOrPutBack(dialer: Dialer()) }
+    guard let destination else { return try await verifyOrRestoreKeys(dialer: Dialer()) }
     let (target, summary) = try await write(to: destination)
     _ = try target.finish()
     let name = destination.path == nil ? "FILE" : destination.name
@@ -72,11 +72,11 @@ struct RestoreCommand: AsyncParsableCommand {
     ])
   }
 
-  private func checkOrPutBack(dialer: Dialer) async throws {
+  private func verifyOrRestoreKeys(dialer: Dialer) async throws {
     let store = try await completeState().store
     var lines = [summary(of: store)]
     if let prefix {
-      lines.append(try await putBack(.prefix(prefix.bytes), from: store, dialer: dialer))
+      lines.append(try await restoreKeys(.prefix(prefix.bytes), from: store, dialer: dialer))
     } else {
       lines.append(
         "nothing was changed; use --file to save this state, or --prefix to restore keys")
@@ -84,17 +84,19 @@ struct RestoreCommand: AsyncParsableCommand {
     if !dryRun { try Printer.print(lines) }
   }
 
-  /// A function of its own, so that the state is freed before the file is decoded again.
-  private func write(to destination: Destination) async throws -> (SnapshotTarget, String) {
+  /// This is a separate function so that the state is freed before verification decodes the file
+  /// again.
+  private func write(to destination: OutputDestination) async throws -> (StagedSnapshotFile, String)
+  {
     let state = try await completeState()
-    let target = try SnapshotTarget(
+    let target = try StagedSnapshotFile(
       destination, holding: state.store.view(), state.descriptor, monitor: TerminalMonitor())
     return (target, summary(of: state.store))
   }
 
   private func summary(of store: Store) -> String {
-    "\(Figures.counted(store.statistics.keys, "key")) at revision \(store.revision.number), "
-      + "hash \(Figures.hash(store.stateHash)), as of \(store.appliedTime.utc)"
+    "\(NumberFormat.counted(store.statistics.keys, "key")) at revision \(store.revision.number), "
+      + "hash \(NumberFormat.hash(store.stateHash)), as of \(store.appliedTime.utc)"
   }
 
   private func completeState() async throws -> BackupDirectory.State {
@@ -102,18 +104,19 @@ struct RestoreCommand: AsyncParsableCommand {
       .state(overwritesKeys: prefix != nil)
   }
 
-  private func putBack(_ range: KeyRange, from store: Store, dialer: Dialer) async throws -> String
+  private func restoreKeys(_ range: KeyRange, from store: Store, dialer: Dialer) async throws
+    -> String
   {
     var query = RangeQuery(range: range, limit: 1000)
     var page: ArraySlice<KeyValue> = []
-    var work = Reversion(try connection.client(dialer: dialer), isDryRun: dryRun)
-    try await work.run(range) {
+    var reverter = KeyRangeReverter(try connection.client(dialer: dialer), isDryRun: dryRun)
+    try await reverter.run(range) {
       if page.isEmpty {
         page = try store.read(query).items[...]
         query.after = page.last?.key
       }
       return page.popFirst()
     }
-    return work.summary
+    return reverter.summary
   }
 }

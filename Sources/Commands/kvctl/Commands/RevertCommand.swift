@@ -18,7 +18,7 @@ struct RevertCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Prefix of the keys to revert (accepts escapes such as \\xHH).")
-  var prefix: KeyText
+  var prefix: KeyArgument
   @Option(
     help: ArgumentHelp(
       "Time to revert to: '10 minutes ago', 14:05, '2026-12-01 14:05:30'.", valueName: "time"),
@@ -47,9 +47,9 @@ struct RevertCommand: AsyncParsableCommand {
     if let at { past = try await client.moment(at: at.time).revision }
     let range = KeyRange.prefix(prefix.bytes)
     var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
-    var work = Reversion(client, isDryRun: dryRun)
-    try await work.run(range) { try await before.next() }
+    var reverter = KeyRangeReverter(client, isDryRun: dryRun)
+    try await reverter.run(range) { try await before.next() }
     guard !dryRun else { return }
-    try Printer.print("\(work.summary), as of revision \(past.number)")
+    try Printer.print("\(reverter.summary), as of revision \(past.number)")
   }
 }

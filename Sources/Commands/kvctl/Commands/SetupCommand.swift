@@ -12,7 +12,7 @@ internal import NodeConfig
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// From an installed package to a node that serves.
+/// Configures and starts a node on a machine where the package is installed.
 struct SetupCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "setup", abstract: "Set up this machine to create, join or restore a cluster.",
@@ -154,26 +154,26 @@ struct SetupCommand: AsyncParsableCommand {
       throw CommandFailure(
         "the join token is incomplete; copy and paste the entire token", status: .usage)
     }
-    let member = Endpoint(token?.place ?? join) ?? Endpoint(host: join, port: 7379)
-    let own = if let host { host } else { try await OwnAddress.toward(member) }
-    let aim: MemberAim = learner ? .learner : .voter
-    Interruption.watch(includingHangup: true)
+    let member = Endpoint(token?.endpoint ?? join) ?? Endpoint(host: join, port: 7379)
+    let own = if let host { host } else { try await AdvertisedAddress.toward(member) }
+    let targetRole: MemberTargetRole = learner ? .learner : .voter
+    InterruptSignal.watch(includingHangup: true)
     let joined = try await SetupTransaction.run(monitor: TerminalMonitor()) { transaction in
       if reset {
         try await self.setup(on: own, transaction, dialer: dialer).reset(
           toJoin: member, with: token)
       }
       let setup = try await self.setup(on: own, transaction, dialer: dialer)
-      if let token { return try await setup.join(with: token, as: aim) }
+      if let token { return try await setup.join(with: token, as: targetRole) }
       return try await setup.join(
         through: {
           try ConnectionOptions.parse(["--endpoints", "\(member)"]).client(dialer: dialer)
-        }, as: aim)
+        }, as: targetRole)
     }
-    try Printer.print(MemberArrival.sentence(joined.node, reached: joined.standing))
-    if joined.voters == 2 { Terminal.complain(StatusScreen.twoVoters) }
+    try Printer.print(MembershipChangeWaiter.message(joined.node, reached: joined.status))
+    if joined.voters == 2 { Terminal.printError(StatusScreen.twoVotersWarning) }
     for node in joined.unreachable.map(\.number) {
-      Terminal.complain(
+      Terminal.printError(
         "node \(node) does not respond; if it is permanently lost, run kvctl member remove \(node)")
     }
   }
@@ -204,7 +204,7 @@ struct SetupCommand: AsyncParsableCommand {
           "\(existing.data) already contains data; stop the service and move the data away "
             + "before you restore; nothing was changed")
       }
-      Interruption.watch(includingHangup: true)
+      InterruptSignal.watch(includingHangup: true)
       try await setup.start(existing.id)
       return [
         "this machine is already node \(existing.id), and its settings are up to date; to add "
@@ -212,16 +212,17 @@ struct SetupCommand: AsyncParsableCommand {
       ]
     }
     let client = Endpoint(host: host, port: clientPort)
-    let authority = try plain ? nil : ca.map(Self.authority) ?? .made()
-    let restoration = try await restoration(on: host, dialer: dialer)
-    Interruption.watch(includingHangup: true)
-    try await setup.createCluster(with: authority, from: restoration)
-    let folder = CertificateFolder(in: "\(setup.directory)/n1")
+    let clusterCA = try plain ? nil : ca.map(Self.loadCA) ?? .generate()
+    let restorer = try await makeRestorer(on: host, dialer: dialer)
+    InterruptSignal.watch(includingHangup: true)
+    try await setup.createCluster(with: clusterCA, from: restorer)
+    let directory = CertificateDirectory(in: "\(setup.directory)/n1")
     let entries =
       try plain
-      ? ["\(client)"] : [2, 3].map { try folder.makeToken(for: $0, at: "\(client)", Date()).text }
+      ? ["\(client)"]
+      : [2, 3].map { try directory.makeToken(for: $0, at: "\(client)", Date()).text }
     var lines =
-      restoration.map { summary(of: $0.state, folder) }
+      restorer.map { summary(of: $0.state, directory) }
       ?? ["this machine is node 1 of a new cluster"] + RootPassword(in: setup.directory).hint
     lines +=
       ["run one of these on each additional machine:"]
@@ -229,36 +230,36 @@ struct SetupCommand: AsyncParsableCommand {
     if !plain {
       lines.append("each token is valid once, for one hour; to create more, run kvctl member token")
     }
-    guard restoration != nil else { return lines }
+    guard restorer != nil else { return lines }
     let settings = try LocalCluster.configuration(at: config)
     let warning = BackedUpState.offSiteWarning(
       directory: settings[.backupTo], command: settings[.backupCommand])
-    if let warning { Terminal.complain(warning) }
+    if let warning { Terminal.printError(warning) }
     return lines
   }
 
   /// The state that `--restore` names, unless the cluster that it comes from may be running.
-  private func restoration(on host: String, dialer: Dialer) async throws -> Restoration? {
+  private func makeRestorer(on host: String, dialer: Dialer) async throws -> SnapshotRestorer? {
     guard let restore else { return nil }
     let source = try await BackedUpState(
       from: restore, at: at?.time, cluster: cluster, monitor: TerminalMonitor())
     let advice =
       "restoring beside a running member would split the cluster: stop the old nodes, or pass "
       + "--ignore-running if this is a drill or that is not a member"
-    try await MemberSurvey(probing: source.knownMembers, dialer: dialer).requireStopped(
+    try await MemberLivenessSurvey(probing: source.knownMembers, dialer: dialer).requireStopped(
       in: { $0.number == source.descriptor.cluster.number }, advice: ignoreRunning ? nil : advice,
       monitor: TerminalMonitor())
-    return try Restoration(
+    return try SnapshotRestorer(
       source, peer: Endpoint(host: host, port: peerPort),
       client: Endpoint(host: host, port: clientPort))
   }
 
-  private static func authority(in file: String) throws -> Authority {
+  private static func loadCA(in file: String) throws -> CertificateAuthority {
     let text = try TextInput.contents(of: file)
     do {
-      let authority = try Authority(certificate: text, key: text)
-      try authority.checkCanIssue(at: Date())
-      return authority
+      let ca = try CertificateAuthority(certificate: text, key: text)
+      try ca.checkCanIssue(at: Date())
+      return ca
     } catch {
       throw CommandFailure(
         "--ca \(file) cannot be the cluster's CA: \(error); pass a file from kvctl ca export, or "
@@ -266,15 +267,15 @@ struct SetupCommand: AsyncParsableCommand {
     }
   }
 
-  private func summary(of state: Store, _ folder: CertificateFolder) -> [String] {
+  private func summary(of state: Store, _ directory: CertificateDirectory) -> [String] {
     var lines = [
       "this machine is node 1 of the restored cluster: "
-        + "\(Figures.counted(state.statistics.keys, "key")), as of \(state.appliedTime.utc)",
+        + "\(NumberFormat.counted(state.statistics.keys, "key")), as of \(state.appliedTime.utc)",
       state.asksWhoCalls
         ? "users and passwords were restored; to change root's, run kvctl user passwd root"
         : "authentication is disabled, as in the backup; to enable it, run kvctl auth enable",
     ]
-    if !plain, ca == nil { lines.append("clients need the new CA, \(folder.authorityFile)") }
+    if !plain, ca == nil { lines.append("clients need the new CA, \(directory.caFile)") }
     return lines + [""]
   }
 }

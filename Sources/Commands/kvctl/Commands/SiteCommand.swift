@@ -41,7 +41,7 @@ struct SiteCommand: AsyncParsableCommand {
             + "site's nodes, as in 4,5,6, or pass --force",
           status: .usage)
       }
-      Interruption.watch()
+      InterruptSignal.watch()
       try await MembershipPlan.voters(nodes)
         .run(connection.configuration(dialer: Dialer()), monitor: TerminalMonitor()) {
           try Printer.print($0)
@@ -68,7 +68,7 @@ struct SiteCommand: AsyncParsableCommand {
         """)
 
     @Argument(help: ArgumentHelp("IDs of all survivors.", valueName: "id,…")) var survivors: String
-    @OptionGroup var place: ClusterDirectory
+    @OptionGroup var dataDirectory: DataDirectoryOptions
     @Flag(help: "Do not ask for confirmation.") var yes = false
     @Option(
       help: ArgumentHelp(
@@ -80,22 +80,23 @@ struct SiteCommand: AsyncParsableCommand {
     func run() async throws {
       let dialer = Dialer()
       let named = try SiteCommand.nodes(survivors)
-      let local = try LocalNode.all(in: place.ofMember)
+      let local = try LocalNode.all(in: dataDirectory.memberDirectory)
       guard let node = local.first(where: { named.contains(NodeID($0.id)) }) ?? local.first else {
         throw CommandFailure(
-          "no node data in \(place.ofMember); run this on a surviving machine, or specify "
+          "no node data in \(dataDirectory.memberDirectory); run this on a surviving machine, or specify "
             + "the parent of the data directory with --data", status: .usage)
       }
-      // With TLS, the node's CA makes this process root.
-      try dialer.encrypt(asNodeWillIn: node.data)
+      // With TLS, this process authenticates as root using the node's CA.
+      try dialer.encrypt(asStartingNodeIn: node.data)
       if user != nil || !dialer.isEncrypted {
-        dialer.credentials.current = try SignIn.credentials(user, node.client.map { [$0] } ?? [])
+        dialer.credentials.current = try CredentialResolver.credentials(
+          user, node.client.map { [$0] } ?? [])
       }
       let promotion = try await SitePromotion(node, survivors: named, dialer: dialer)
       try Printer.print(promotion.summary)
       if !yes {
         try Terminal.confirm(epoch: promotion.plan.nextCluster.epoch, "Is the lost site stopped?")
-        try await promotion.reexamine()
+        try await promotion.revalidate()
       }
       try await Printer.print(promotion.run())
     }

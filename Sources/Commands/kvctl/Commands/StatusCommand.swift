@@ -25,7 +25,7 @@ struct StatusCommand: AsyncParsableCommand {
     let view = try await ClusterView.gather(
       connection.resolvedWithoutVIPCheck(dialer: dialer),
       timeout: min(connection.timeout.duration, .milliseconds(1500)), dialer: dialer)
-    for warning in view.warnings { Terminal.complain(warning) }
+    for warning in view.warnings { Terminal.printError(warning) }
     var printer = Printer()
     switch output.format {
     case .json:

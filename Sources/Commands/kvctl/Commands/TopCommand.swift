@@ -14,7 +14,7 @@ struct TopCommand: AsyncParsableCommand {
       """)
 
   @Option(help: ArgumentHelp("Refresh interval.", valueName: "time"))
-  var interval = TimeText(.seconds(1))
+  var interval = DurationArgument(.seconds(1))
   @OptionGroup var connection: ConnectionOptions
 
   func validate() throws {
@@ -26,9 +26,9 @@ struct TopCommand: AsyncParsableCommand {
   func run() async throws {
     let dialer = Dialer()
     let endpoints = try connection.resolvedWithoutVIPCheck(dialer: dialer)
-    Interruption.watch()
+    InterruptSignal.watch()
     var before: (revision: UInt64, at: ContinuousClock.Instant)?
-    while !Interruption.isRequested {
+    while !InterruptSignal.isRequested {
       var lines: [String]
       do throws(CommandFailure) {
         let view = try await ClusterView.gather(endpoints, timeout: .seconds(1), dialer: dialer)
@@ -38,11 +38,11 @@ struct TopCommand: AsyncParsableCommand {
         lines = StatusScreen(status: status).lines + view.warnings.map { Terminal.styled($0, .red) }
         if let before, revision >= before.revision {
           let rate = Double(revision - before.revision) / ((now - before.at) / .seconds(1))
-          lines.insert("writes   \(Figures.grouped(Int(rate.rounded()))) /s", at: 3)
+          lines.insert("writes   \(NumberFormat.grouped(Int(rate.rounded()))) /s", at: 3)
         }
         before = (revision, now)
       } catch {
-        // It may come back, if it was there.
+        // If the cluster has responded before, keep polling, because it may recover.
         guard before != nil else { throw error }
         lines = [Terminal.styled(error.message, .red)]
       }
@@ -50,7 +50,7 @@ struct TopCommand: AsyncParsableCommand {
       try printer.screen(lines)
       try printer.flush()
       let end = ContinuousClock.now + interval.duration
-      while ContinuousClock.now < end, !Interruption.isRequested {
+      while ContinuousClock.now < end, !InterruptSignal.isRequested {
         try? await Task.sleep(for: min(.milliseconds(100), interval.duration))
       }
     }

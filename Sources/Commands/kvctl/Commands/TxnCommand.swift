@@ -22,9 +22,9 @@ struct TxnCommand: AsyncParsableCommand {
   func run() async throws {
     var input = try TextInput(file)
     let document = try input.readAll(limit: Limits.inputBytes)
-    let answer = try await connection.client(dialer: Dialer()).transact(document: document)
-    try Printer.print(as: .json, json: answer.document, [])
-    if !answer.succeeded {
+    let response = try await connection.client(dialer: Dialer()).transact(document: document)
+    try Printer.print(as: .json, json: response.document, [])
+    if !response.succeeded {
       throw CommandFailure(
         "a comparison failed: the failure branch was executed", status: .negative)
     }

@@ -8,21 +8,21 @@ struct WalCommand: ParsableCommand {
     commandName: "wal", abstract: "Inspect a node's write-ahead log (read-only).",
     subcommands: [Dump.self, Verify.self])
 
-  /// What is common to both.
-  struct Subject: ParsableArguments {
+  /// The data directory argument of `wal dump` and `wal verify`.
+  struct DirectoryArgument: ParsableArguments {
     @Argument(
       help: ArgumentHelp("Data directory of one node, such as /var/lib/quoin/n1.", valueName: "dir")
     )
     var directory: String
 
-    /// Hands every finding to `visit`; warns when a node runs on the directory.
+    /// Passes every inspected record to `visit`. Warns if the directory is in use.
     func inspect(_ visit: (LogFinding) -> Void) throws(CommandFailure) {
       if let holder = try LocalCluster.holder(of: directory) {
-        Terminal.complain(
+        Terminal.printError(
           "\(directory) is in use by \(holder); a write in progress may be reported as torn")
       }
       let files = PosixFileSystem(root: directory, access: .readOnly)
-      do throws(LogFault) {
+      do throws(LogError) {
         try LogInspection(files).run(visit)
       } catch {
         if case .file(.notFound) = error {
@@ -46,21 +46,21 @@ struct WalCommand: ParsableCommand {
           kvctl wal dump /var/lib/quoin/n1
         """)
 
-    @OptionGroup var subject: Subject
+    @OptionGroup var subject: DirectoryArgument
     @OptionGroup var output: OutputOptions
 
     func run() throws {
       var printer = Printer()
-      var gone: OutputFault?
+      var outputError: OutputError?
       try subject.inspect { finding in
-        guard gone == nil else { return }
-        do throws(OutputFault) {
+        guard outputError == nil else { return }
+        do throws(OutputError) {
           for line in finding.dump(as: output.format) { try printer.line(line) }
         } catch {
-          gone = error
+          outputError = error
         }
       }
-      if let gone { throw gone }
+      if let outputError { throw outputError }
       try printer.flush()
     }
   }
@@ -76,16 +76,16 @@ struct WalCommand: ParsableCommand {
           kvctl wal verify /var/lib/quoin/n1
         """)
 
-    @OptionGroup var subject: Subject
+    @OptionGroup var subject: DirectoryArgument
     @OptionGroup var output: OutputOptions
 
     func run() throws {
       var summary = LogSummary()
       try subject.inspect { summary.count($0) }
       try Printer.print(as: output.format, json: summary.document, summary.lines)
-      guard summary.troubles.isEmpty else {
+      guard summary.problems.isEmpty else {
         throw CommandFailure(
-          "\(subject.directory): \(summary.troubles.count) problems found. Corrupt records "
+          "\(subject.directory): \(summary.problems.count) problems found. Corrupt records "
             + "are repaired from the other nodes when the node runs. For any other problem, "
             + "if the others have a quorum, move the directory aside and start the node to "
             + "resynchronize it. Without a quorum, keep it for kvctl recover plan")

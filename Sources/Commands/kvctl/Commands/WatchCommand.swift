@@ -25,12 +25,12 @@ struct WatchCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "Key or prefix to watch (accepts escapes such as \\xHH).")
-  var key: KeyText
+  var key: KeyArgument
   @Flag(help: "Watch all keys with this prefix.")
   var prefix = false
   @Option(help: "Start at this revision, which can be in the past. Default: only new events.")
   var from: UInt64?
-  @OptionGroup var stop: StopOptions
+  @OptionGroup var stop: CommandStopOptions
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
   @Argument(parsing: .postTerminator, help: "Command to run for each event, after --.")
@@ -48,7 +48,9 @@ struct WatchCommand: AsyncParsableCommand {
     let changes = try connection.client(dialer: Dialer()).watch(
       range, from: from.map { Revision($0) })
     guard command.isEmpty else {
-      let handler = WatchHandler(command, gracePeriod: stop.killAfter.duration, TerminalMonitor()) {
+      let handler = WatchCommandRunner(
+        command, gracePeriod: stop.killAfter.duration, TerminalMonitor()
+      ) {
         Environment.current.forHandler(of: $0)
       }
       return try await handler.run(changes)
@@ -68,7 +70,7 @@ extension KeyEvent {
 extension RevisionEvents {
   fileprivate func print(
     to printer: inout Printer, as format: OutputFormat
-  ) throws(OutputFault) {
+  ) throws(OutputError) {
     switch format {
     case .simple, .table:
       for event in events {

@@ -2,15 +2,15 @@ internal import ClientProtocol
 internal import KeyValueClient
 internal import RaftTypes
 
-/// The members for people and for scripts.
+/// Formats the membership as a table or as JSON.
 struct MemberReport {
-  let membership: MembershipAnswer
-  /// As the server wrote it.
+  let membership: MembershipResponse
+  /// The server's raw JSON response.
   let document: [UInt8]
   /// Whether to show the columns that do not fit 80 characters.
   var isWide = false
 
-  func print(as format: OutputFormat) throws(OutputFault) {
+  func print(as format: OutputFormat) throws(OutputError) {
     try Printer.print(as: format, json: document, lines)
   }
 
@@ -21,8 +21,8 @@ struct MemberReport {
     ])
     for member in membership.members {
       table.add([
-        "\(member.id)", words(member), member.peerAddress, member.clientAddress,
-        "\(member.disk)", member.lag.map { Figures.grouped($0) } ?? "-",
+        "\(member.id)", statusText(member), member.peerAddress, member.clientAddress,
+        "\(member.disk)", member.lag.map { NumberFormat.grouped($0) } ?? "-",
       ])
     }
     var notes: [String] = []
@@ -33,10 +33,10 @@ struct MemberReport {
     return table.omitting(isWide ? [] : ["DISK"]).lines + notes
   }
 
-  private func words(_ member: MembershipAnswer.Member) -> String {
-    var words = member.standing.rawValue
-    if let old = member.replaces { words += " for \(old)" }
-    if member.id == membership.leader { words += ", leads" }
-    return words
+  private func statusText(_ member: MembershipResponse.Member) -> String {
+    var text = member.standing.rawValue
+    if let old = member.replaces { text += " for \(old)" }
+    if member.id == membership.leader { text += ", leads" }
+    return text
   }
 }

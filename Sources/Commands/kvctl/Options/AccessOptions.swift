@@ -3,7 +3,7 @@ internal import ClusterAdmin
 internal import KeyValueClient
 internal import Synchronization
 
-/// Whom a command trusts, and as whom it asks.
+/// A command's TLS and authentication options.
 struct AccessOptions: ParsableArguments {
   @Option(
     name: .customLong("cacert"),
@@ -38,8 +38,10 @@ struct AccessOptions: ParsableArguments {
       valueName: "name"))
   var context: String?
 
-  /// The context that applies. Endpoints that are given override all but one that is named, too.
-  func savedContext(beside endpoints: String?) throws(CommandFailure) -> ClusterContext? {
+  /// The saved context to use, if any. Explicit endpoints override every context except one given
+  /// with `--context`.
+  func savedContext(explicitEndpoints endpoints: String?) throws(CommandFailure) -> ClusterContext?
+  {
     if let context { return try ClusterContext(named: context) }
     guard (endpoints ?? Environment.current["QUOIN_ENDPOINTS"]) == nil,
       let name = Environment.current["QUOIN_CONTEXT"] ?? ClusterContext.current
@@ -48,13 +50,13 @@ struct AccessOptions: ParsableArguments {
   }
 
   /// Where to ask; from now on `dialer` encrypts as they need it.
-  func places(_ endpoints: String?, dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
-    let saved = try savedContext(beside: endpoints)
-    if let saved, authorityFile == nil { Departure.context.withLock { $0 = saved } }
-    return try places(endpoints, in: saved, dialer: dialer)
+  func resolveEndpoints(_ endpoints: String?, dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
+    let saved = try savedContext(explicitEndpoints: endpoints)
+    if let saved, authorityFile == nil { ExitHandler.context.withLock { $0 = saved } }
+    return try resolveEndpoints(endpoints, in: saved, dialer: dialer)
   }
 
-  func places(
+  func resolveEndpoints(
     _ endpoints: String?, in saved: ClusterContext?, dialer: Dialer
   ) throws(CommandFailure) -> [Endpoint] {
     // A command that creates or joins a cluster has chosen that cluster's CA by now.
@@ -69,11 +71,11 @@ struct AccessOptions: ParsableArguments {
         try saved.activate(certificate: certificate, key: key, dialer: dialer)
       } else {
         try dialer.encrypt(
-          authority: authorityFile ?? environment["QUOIN_CACERT"], certificate: certificate,
+          ca: authorityFile ?? environment["QUOIN_CACERT"], certificate: certificate,
           key: key)
       }
     }
-    return try ConnectionOptions.places(
+    return try ConnectionOptions.resolveEndpoints(
       endpoints ?? saved?.urls.joined(separator: ","), dialer: dialer)
   }
 
@@ -86,16 +88,17 @@ struct AccessOptions: ParsableArguments {
   /// The result of the VIP check, which a command may need several times.
   private static let checked = Mutex<[[Endpoint]: [Endpoint]]>([:])
 
-  /// `found` without a VIP that another cluster may hold, unless the user has chosen the endpoints.
+  /// Removes from `found` any VIP that another cluster may hold, unless the user chose the
+  /// endpoints.
   func checkingVIP(_ found: [Endpoint], given: String?, dialer: Dialer) throws(CommandFailure)
     -> [Endpoint]
   {
-    guard try savedContext(beside: given) == nil,
-      try ConnectionOptions.named(given ?? Environment.current["QUOIN_ENDPOINTS"]) == nil
+    guard try savedContext(explicitEndpoints: given) == nil,
+      try ConnectionOptions.parseEndpoints(given ?? Environment.current["QUOIN_ENDPOINTS"]) == nil
     else { return found }
     if let known = Self.checked.withLock({ $0[found] }) { return known }
     let usable = try VIPCheck(found, sockets: ListeningSocket.all()).run(dialer: dialer) {
-      Terminal.complain($0)
+      Terminal.printError($0)
     }
     Self.checked.withLock { $0[found] = usable }
     return usable
@@ -104,11 +107,11 @@ struct AccessOptions: ParsableArguments {
   func resolveWithoutVIPCheck(_ endpoints: String?, dialer: Dialer) throws(CommandFailure)
     -> [Endpoint]
   {
-    let places = try places(endpoints, dialer: dialer)
+    let resolved = try resolveEndpoints(endpoints, dialer: dialer)
     if dialer.credentials.current == nil {
-      dialer.credentials.current = try SignIn.credentials(user, places)
-      dialer.credentials.setSource { [user] in SignIn.reloaded(user, places) }
+      dialer.credentials.current = try CredentialResolver.credentials(user, resolved)
+      dialer.credentials.setSource { [user] in CredentialResolver.reloaded(user, resolved) }
     }
-    return places
+    return resolved
   }
 }

@@ -7,7 +7,7 @@ internal import KeyValueClient
 internal import NetworkTypes
 internal import Synchronization
 
-/// Where the cluster is and how long to try: common to every command that talks to it.
+/// The endpoint and timeout options shared by all commands that contact a cluster.
 struct ConnectionOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -24,7 +24,7 @@ struct ConnectionOptions: ParsableArguments {
 
   @Option(
     help: ArgumentHelp("Request timeout, including retries: 500ms, 5s, 1m.", valueName: "time"))
-  var timeout: TimeText = TimeText(.seconds(5))
+  var timeout: DurationArgument = DurationArgument(.seconds(5))
 
   @OptionGroup var access: AccessOptions
 
@@ -38,15 +38,17 @@ struct ConnectionOptions: ParsableArguments {
   }
 
   /// The endpoints given, or found in the environment, or those of this machine.
-  static func places(_ endpoints: String?, dialer: Dialer) throws(CommandFailure) -> [Endpoint] {
+  static func resolveEndpoints(_ endpoints: String?, dialer: Dialer) throws(CommandFailure)
+    -> [Endpoint]
+  {
     let sockets = ListeningSocket.all()
-    let named = try named(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
-    let found = named ?? Self.usual(sockets)
+    let explicit = try parseEndpoints(endpoints ?? Environment.current["QUOIN_ENDPOINTS"])
+    let found = explicit ?? Self.defaultEndpoints(sockets)
     // Another cluster, with another CA, may hold the VIP.
-    let nodes = named ?? VIPCheck(found, sockets: sockets).nodes
+    let nodes = explicit ?? VIPCheck(found, sockets: sockets).nodes
     dialer.encrypt(asNodesAt: nodes.isEmpty ? found : nodes, sockets)
-    if named == nil, !dialer.isEncrypted, InstalledNode.isOutOfReach {
-      Departure.hint.withLock { $0 = "on a member, run kvctl as root, or use kvctl login URL" }
+    if explicit == nil, !dialer.isEncrypted, InstalledNode.isAccessDenied {
+      ExitHandler.hint.withLock { $0 = "on a member, run kvctl as root, or use kvctl login URL" }
     }
     if found.contains(where: \.isSecure), !dialer.isEncrypted {
       dialer.encrypt(ClientCertificates(ClientEncryption()))
@@ -54,7 +56,7 @@ struct ConnectionOptions: ParsableArguments {
     return dialer.secured(found)
   }
 
-  static func named(_ text: String?) throws(CommandFailure) -> [Endpoint]? {
+  static func parseEndpoints(_ text: String?) throws(CommandFailure) -> [Endpoint]? {
     guard let text, !text.isEmpty else { return nil }
     var found: [Endpoint] = []
     for part in text.split(separator: ",") {
@@ -69,9 +71,9 @@ struct ConnectionOptions: ParsableArguments {
     return found
   }
 
-  /// Where this machine's cluster is asked when nobody said. Never two clusters in one list: while
-  /// the first has no leader, a write would go to the second.
-  static func usual(_ sockets: [ListeningSocket]) -> [Endpoint] {
+  /// The endpoints of this machine's cluster, used when none are specified. The list never mixes
+  /// two clusters: while the first had no leader, a write would go to the second.
+  static func defaultEndpoints(_ sockets: [ListeningSocket]) -> [Endpoint] {
     let isLocal = Endpoint.localCluster.contains { endpoint in
       sockets.contains { socket in
         let isNode = socket.address.isUnspecified && socket.port != 7379
@@ -80,12 +82,12 @@ struct ConnectionOptions: ParsableArguments {
       }
     }
     guard !isLocal else { return Endpoint.localCluster }
-    // Of the loopback range only its first: others are the addresses of local clusters.
+    // Accept only 127.0.0.1 from the IPv4 loopback range. The others are VIPs of local clusters.
     let first = IPAddress("127.0.0.1")
-    let places = sockets.filter { $0.port == 7379 }.map(\.address).filter {
+    let addresses = sockets.filter { $0.port == 7379 }.map(\.address).filter {
       !$0.isLoopback || $0 == first || $0.family == .v6
     }
-    let installed = places.map { address in
+    let installed = addresses.map { address in
       Endpoint(host: address.isUnspecified ? "127.0.0.1" : "\(address)", port: 7379)
     }
     return installed.isEmpty ? Endpoint.localCluster : installed
@@ -95,7 +97,7 @@ struct ConnectionOptions: ParsableArguments {
     var configuration = ClientConfiguration(
       toward: try resolved(dialer: dialer), deadline: timeout.duration, dialer: dialer)
     configuration.onOutage = { error in
-      Terminal.complain(
+      Terminal.printError(
         error.map { "retrying: \($0.message)" } ?? "the cluster is responding again")
     }
     return configuration
@@ -106,8 +108,8 @@ struct ConnectionOptions: ParsableArguments {
   }
 }
 
-/// A length of time as people write it.
-struct TimeText: ExpressibleByArgument, CustomStringConvertible, Sendable {
+/// A positive duration on the command line, such as `500ms`, `5s` or `1m`.
+struct DurationArgument: ExpressibleByArgument, CustomStringConvertible, Sendable {
   let duration: Duration
 
   init(_ duration: Duration) { self.duration = duration }
@@ -124,15 +126,15 @@ struct TimeText: ExpressibleByArgument, CustomStringConvertible, Sendable {
   }
 }
 
-/// A time that may be none at all.
-struct WaitText: ExpressibleByArgument, Sendable {
+/// A duration on the command line that may also be zero.
+struct WaitDurationArgument: ExpressibleByArgument, Sendable {
   let duration: Duration
 
   init?(argument: String) {
     if DurationText(argument).number.elementsEqual("0".utf8) {
       duration = .zero
     } else {
-      guard let time = TimeText(argument: argument) else { return nil }
+      guard let time = DurationArgument(argument: argument) else { return nil }
       duration = time.duration
     }
   }
@@ -150,7 +152,7 @@ struct OutputOptions: ParsableArguments {
 }
 
 /// A key as given on the command line, its escapes resolved.
-struct KeyText: ExpressibleByArgument, CustomStringConvertible, Sendable {
+struct KeyArgument: ExpressibleByArgument, CustomStringConvertible, Sendable {
   let bytes: Bytes
 
   init(bytes: Bytes) { self.bytes = bytes }
@@ -163,8 +165,8 @@ struct KeyText: ExpressibleByArgument, CustomStringConvertible, Sendable {
   var description: String { EscapedText.string(bytes) }
 }
 
-/// A lock, and whose turn it is.
-struct LockText: ExpressibleByArgument, Sendable {
+/// A lock name and fencing token on the command line: `name@token`.
+struct LockTokenArgument: ExpressibleByArgument, Sendable {
   let proof: LockGuard
 
   init?(argument: String) {

@@ -20,7 +20,7 @@ struct Environment: Sendable {
     return key
   }
 
-  /// What to change for the command that handles a change of `key`.
+  /// The environment overrides for the command that handles a change to `key`.
   func forHandler(of key: String) -> [String: String?] {
     ["QUOIN_KEY": key, "QUOIN_WATCH_KEY": key, "QUOIN_CERT_KEY": keyFile]
   }

@@ -1,16 +1,16 @@
 internal import ArgumentParser
 
-/// Options before the subcommand: `kvctl --endpoints 10.0.0.1:7379 status`.
+/// Supports options before the subcommand, as in `kvctl --endpoints 10.0.0.1:7379 status`.
 ///
-/// The parser knows an option only where a command declares it. What stands before the first
-/// subcommand moves behind the last one, so that it means the same there and here, a command that
-/// has no such option says so, and one given again after the subcommand wins.
+/// The parser accepts an option only after the command that declares it, so leading options are
+/// moved to just after the last subcommand name. They then mean the same in either position,
+/// unsupported ones are reported, and a later repetition overrides them.
 enum LeadingOptions {
   /// - Parameter arguments: without the program's name.
   static func moved(
     _ arguments: [String], below root: any ParsableCommand.Type = Kvctl.self
   ) -> [String] {
-    // Three dashes: a shell asks for completions, in the parser's own language.
+    // Three dashes start ArgumentParser's internal shell completion request.
     guard let first = arguments.first, first.hasPrefix("-"), !first.hasPrefix("---"),
       let start = commandIndex(in: arguments, of: root)
     else { return arguments }
@@ -23,8 +23,8 @@ enum LeadingOptions {
     return Array(arguments[start..<end] + arguments[..<start] + arguments[end...])
   }
 
-  /// The first word that names a subcommand. An alias that may be an option's value yields to a
-  /// later full name: `kvctl --user list get greeting`.
+  /// The index of the first argument that names a subcommand. An alias that could be an option's
+  /// value loses to a later full name: `kvctl --user list get greeting`.
   private static func commandIndex(
     in arguments: [String], of root: any ParsableCommand.Type
   ) -> Int? {

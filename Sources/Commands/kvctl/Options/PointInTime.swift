@@ -2,12 +2,12 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftTypes
 
-/// A time in the past as people write it: `10 minutes ago`, `2h`, `14:05`, `2026-12-01 14:05`, or
-/// with a `Z` behind it for UTC.
+/// A past time on the command line: `10 minutes ago`, `2h`, `14:05` or `2026-12-01 14:05`. A
+/// trailing `Z` means UTC.
 struct PointInTime: CustomStringConvertible, Sendable {
   let time: LogTime
 
-  /// What `--at` was given.
+  /// Parses the value of `--at`.
   @Sendable static func option(_ text: String) throws -> PointInTime {
     try PointInTime(text, now: Glibc.time(nil))
   }
@@ -32,7 +32,7 @@ struct PointInTime: CustomStringConvertible, Sendable {
 
   var description: String { time.utc }
 
-  /// So many seconds: `90s`, `10 min`, `2 hours ago`.
+  /// Parses a relative time such as `90s`, `10 min` or `2 hours ago` into seconds.
   private static func ago(_ text: String) -> time_t? {
     if text == "now" { return 0 }
     let words = text.hasSuffix(" ago") ? text.dropLast(4) : Substring(text)
@@ -47,7 +47,7 @@ struct PointInTime: CustomStringConvertible, Sendable {
     }
   }
 
-  /// Of this machine's time zone, unless it ends with Z or UTC.
+  /// Parses an absolute time, in the local time zone unless it ends with `Z` or `UTC`.
   private static func date(_ text: String, now: time_t) -> time_t? {
     let zone = ["Z", " UTC"].first(where: text.hasSuffix)
     var words = text.dropLast(zone?.count ?? 0).split { $0 == " " || $0 == "T" }

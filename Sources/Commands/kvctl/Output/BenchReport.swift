@@ -1,10 +1,10 @@
 internal import Benchmark
 internal import JSONText
 
-/// A benchmark's result for people and for scripts.
+/// Formats a benchmark's results as text or JSON.
 struct BenchReport {
-  let plan: BenchPlan
-  let tally: BenchTally
+  let plan: BenchmarkPlan
+  let results: BenchmarkStatistics
 
   private static let percentiles: [(heading: String, name: StaticString, share: Double)] = [
     ("P50", "p50_ns", 0.5), ("P90", "p90_ns", 0.9), ("P99", "p99_ns", 0.99),
@@ -12,48 +12,48 @@ struct BenchReport {
   ]
 
   private var parts: [(name: String, histogram: LatencyHistogram)] {
-    [("put", tally.puts), ("get", tally.gets)].filter { $0.1.count > 0 }
+    [("put", results.puts), ("get", results.gets)].filter { $0.1.count > 0 }
   }
 
   private func rate(_ histogram: LatencyHistogram) -> Double {
-    Double(histogram.count) / max(tally.seconds, 1e-9)
+    Double(histogram.count) / max(results.seconds, 1e-9)
   }
 
   var lines: [String] {
-    let load = plan.rate.map { "\(Figures.grouped(Int($0)))/s requested" } ?? "closed loop"
+    let load = plan.rate.map { "\(NumberFormat.grouped(Int($0)))/s requested" } ?? "closed loop"
     let headline =
-      "\(plan.connections) connections, \(load), \(Figures.grouped(plan.keys)) keys, "
-      + "\(plan.valueSize)-byte values, \(Figures.seconds(tally.seconds))"
+      "\(plan.connections) connections, \(load), \(NumberFormat.grouped(plan.keys)) keys, "
+      + "\(plan.valueSize)-byte values, \(NumberFormat.seconds(results.seconds))"
     var table = Table(
       [("", .left), ("REQUESTS", .right), ("PER SECOND", .right)]
         + Self.percentiles.map { ($0.heading, .right) })
     for (name, histogram) in parts {
       table.add(
-        [name, Figures.grouped(histogram.count), Figures.grouped(Int(rate(histogram)))]
-          + Self.percentiles.map { Figures.latency(histogram.percentile($0.share)) })
+        [name, NumberFormat.grouped(histogram.count), NumberFormat.grouped(Int(rate(histogram)))]
+          + Self.percentiles.map { NumberFormat.latency(histogram.percentile($0.share)) })
     }
-    return [headline] + table.lines + troubles
+    return [headline] + table.lines + diagnostics
   }
 
-  private var troubles: [String] {
+  private var diagnostics: [String] {
     let pause =
-      "longest time without a response: \(Figures.latency(tally.longestPause)), until "
-      + "\(Figures.seconds(Double(tally.longestPauseEnd) / 1e9))"
+      "longest time without a response: \(NumberFormat.latency(results.longestPause)), until "
+      + "\(NumberFormat.seconds(Double(results.longestPauseEnd) / 1e9))"
     let machine =
       "the machine running the benchmark paused for up to "
-      + "\(Figures.latency(tally.longestMachinePause)); longest wait excluding those pauses: "
-      + "\(Figures.latency(tally.longestOwnPause))"
+      + "\(NumberFormat.latency(results.longestMachinePause)); longest wait excluding those pauses: "
+      + "\(NumberFormat.latency(results.longestServerPause))"
     return [pause, machine] + counts
   }
 
   private var counts: [String] {
     [
-      (tally.missing, "gets found no key (--fill writes them first)"),
-      (tally.busy, "requests were throttled (429)"),
-      (tally.refused, "requests were rejected" + (tally.refusal.map { ": \($0)" } ?? "")),
-      (tally.lost, "requests were lost"),
-      (tally.notSent, "scheduled requests were not sent: every connection was busy"),
-    ].filter { $0.0 > 0 }.map { "\(Figures.grouped($0.0)) \($0.1)" }
+      (results.missing, "gets found no key (--fill writes them first)"),
+      (results.busy, "requests were throttled (429)"),
+      (results.refused, "requests were rejected" + (results.rejection.map { ": \($0)" } ?? "")),
+      (results.lost, "requests were lost"),
+      (results.notSent, "scheduled requests were not sent: every connection was busy"),
+    ].filter { $0.0 > 0 }.map { "\(NumberFormat.grouped($0.0)) \($0.1)" }
   }
 
   var document: [UInt8] {
@@ -63,24 +63,24 @@ struct BenchReport {
     writer.member("keys", UInt64(plan.keys))
     writer.member("value_size", UInt64(plan.valueSize))
     writer.name("seconds")
-    writer.value(tally.seconds)
-    writer.member("missing", tally.missing)
-    writer.member("busy", tally.busy)
-    writer.member("refused", tally.refused)
-    writer.member("lost", tally.lost)
-    writer.member("not_sent", tally.notSent)
-    writer.member("pause_ns", tally.longestPause)
-    writer.member("pause_end_ns", tally.longestPauseEnd)
-    writer.member("own_pause_ns", tally.longestOwnPause)
-    writer.member("machine_pause_ns", tally.longestMachinePause)
+    writer.value(results.seconds)
+    writer.member("missing", results.missing)
+    writer.member("busy", results.busy)
+    writer.member("refused", results.refused)
+    writer.member("lost", results.lost)
+    writer.member("not_sent", results.notSent)
+    writer.member("pause_ns", results.longestPause)
+    writer.member("pause_end_ns", results.longestPauseEnd)
+    writer.member("own_pause_ns", results.longestServerPause)
+    writer.member("machine_pause_ns", results.longestMachinePause)
     writer.name("max_ns_each_second")
     writer.beginArray()
-    for latency in tally.largestEachSecond { writer.value(latency) }
+    for latency in results.maxLatencyPerSecond { writer.value(latency) }
     writer.endArray()
     writer.name("put")
-    write(tally.puts, into: &writer)
+    write(results.puts, into: &writer)
     writer.name("get")
-    write(tally.gets, into: &writer)
+    write(results.gets, into: &writer)
     writer.endObject()
     return writer.bytes
   }

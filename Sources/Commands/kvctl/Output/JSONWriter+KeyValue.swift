@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import JSONText
 
 extension JSONWriter {
-  /// As the HTTP API writes a key; without the value where none was asked for.
+  /// Writes a key-value pair in the HTTP API's format, optionally without the value.
   mutating func value(_ item: KeyValue, withValue: Bool = true) {
     beginObject()
     members(of: item, withValue: withValue)

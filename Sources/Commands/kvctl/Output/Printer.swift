@@ -1,12 +1,12 @@
 internal import LineOutput
 
-/// Standard output, collected into large writes.
+/// Buffered standard output.
 ///
-/// A `String` is text for people: its control characters are always escaped. Bytes are data, such
-/// as a value or a JSON document: they are exact unless standard output is a terminal. Line feeds
-/// and tabs are kept in both.
+/// A `String` is human-readable text, and its control characters are always escaped. Bytes are
+/// data, such as a value or a JSON document, and are written unchanged unless standard output is a
+/// terminal. Line feeds and tabs are kept in both.
 struct Printer {
-  /// What has not been written yet.
+  /// The buffered bytes that have not been flushed yet.
   private(set) var pending: [UInt8] = []
   private let isTerminal: Bool
   private static let flushSize = 64 << 10
@@ -14,41 +14,41 @@ struct Printer {
   init(isTerminal: Bool = Terminal.Stream.output.isTerminal) { self.isTerminal = isTerminal }
 
   /// Prints a command's whole output.
-  static func print(_ lines: [String]) throws(OutputFault) {
+  static func print(_ lines: [String]) throws(OutputError) {
     var printer = Printer()
     for line in lines { try printer.line(line) }
     try printer.flush()
   }
 
-  static func print(_ line: String) throws(OutputFault) { try print([line]) }
+  static func print(_ line: String) throws(OutputError) { try print([line]) }
 
-  /// Prints a result that is a JSON document, or else lines for people.
+  /// Prints a result as JSON or as human-readable lines, depending on `format`.
   static func print(
     as format: OutputFormat, json: @autoclosure () -> [UInt8], _ lines: @autoclosure () -> [String]
-  ) throws(OutputFault) {
+  ) throws(OutputError) {
     guard format == .json else { return try print(lines()) }
     var printer = Printer()
     try printer.line(json())
     try printer.flush()
   }
 
-  mutating func write(_ bytes: some Collection<UInt8>) throws(OutputFault) {
+  mutating func write(_ bytes: some Collection<UInt8>) throws(OutputError) {
     append(data: bytes)
     if pending.count >= Self.flushSize { try flush() }
   }
 
-  mutating func line(_ text: String) throws(OutputFault) {
+  mutating func line(_ text: String) throws(OutputError) {
     pending += Terminal.rendered(text)
     try endLine()
   }
 
-  mutating func line(_ bytes: some Collection<UInt8>) throws(OutputFault) {
+  mutating func line(_ bytes: some Collection<UInt8>) throws(OutputError) {
     append(data: bytes)
     try endLine()
   }
 
   /// Replaces a terminal's screen with `lines`. Elsewhere, prints them and an empty line.
-  mutating func screen(_ lines: [String]) throws(OutputFault) {
+  mutating func screen(_ lines: [String]) throws(OutputError) {
     guard isTerminal else {
       for text in lines + [""] { try line(text) }
       return
@@ -59,9 +59,9 @@ struct Printer {
     pending += "\u{1b}[J".utf8
   }
 
-  mutating func flush() throws(OutputFault) {
+  mutating func flush() throws(OutputError) {
     defer { pending.removeAll(keepingCapacity: true) }
-    if let code = Terminal.write(unescaped: pending, to: .output) { throw OutputFault(code: code) }
+    if let code = Terminal.write(unescaped: pending, to: .output) { throw OutputError(code: code) }
   }
 
   private mutating func append(data bytes: some Collection<UInt8>) {
@@ -72,7 +72,7 @@ struct Printer {
     }
   }
 
-  private mutating func endLine() throws(OutputFault) {
+  private mutating func endLine() throws(OutputError) {
     pending.append(UInt8(ascii: "\n"))
     if pending.count >= Self.flushSize { try flush() }
   }

@@ -1,7 +1,7 @@
 internal import ClientProtocol
 
 extension Table {
-  /// A table of keys.
+  /// Creates an empty table with the columns for a key listing.
   static func ofKeys(withValues: Bool) -> Table {
     Table(
       [("KEY", .left), ("MODIFIED", .right), ("VERSION", .right), ("LEASE", .right)]

@@ -1,6 +1,6 @@
 internal import LineOutput
 
-/// Aligned columns for people. Control characters in cells are escaped.
+/// A text table with aligned columns. Control characters in cells are escaped.
 ///
 /// Commands choose columns that fit 80 characters with typical data. If longer cells make a table
 /// wider than the terminal, it is rearranged. A pipe always gets one line per row.
@@ -41,19 +41,19 @@ struct Table {
     lines(width: Terminal.columns(of: .output).map { $0 - 1 })
   }
 
-  /// Makes room in three steps: the last column wraps; long text columns move below their rows;
-  /// long cells of the first column get a line of their own.
+  /// Fits the table to `width` in three steps: wrap the last column, move long text columns below
+  /// their rows, and give long first-column cells their own line.
   func lines(width: Int?) -> [String] {
     guard let width else { return aligned }
     var table = self
     var below = rows.map { _ in [String]() }
-    while table.leastWidth > width, let column = table.widestInnerText {
+    while table.minWidth > width, let column = table.widestInnerText {
       let cells = table.remove(column)
       for row in cells.indices.dropFirst() where !cells[row].isEmpty {
         below[row].append("  \(cells[0]): \(cells[row])")
       }
     }
-    let firstWidth = max(table.widths[0] - (table.leastWidth - width), Self.narrow)
+    let firstWidth = max(table.widths[0] - (table.minWidth - width), Self.narrow)
     let above = table.extractFirstCells(longerThan: firstWidth)
     let wrapped = table.wrappedRows(width)
     table.rows = wrapped.flatMap(\.self)
@@ -64,14 +64,14 @@ struct Table {
     }
   }
 
-  /// The text in parts of at most `room` columns, broken at spaces. A longer word is cut.
-  static func fold(_ text: String, _ room: Int) -> [String] {
+  /// Wraps text at spaces into lines of at most `maxWidth` columns. A longer word is truncated.
+  static func fold(_ text: String, _ maxWidth: Int) -> [String] {
     var parts: [String] = []
     for word in text.split(separator: " ", omittingEmptySubsequences: false) {
-      if let part = parts.last, part.count + 1 + word.count <= room {
+      if let part = parts.last, part.count + 1 + word.count <= maxWidth {
         parts[parts.count - 1] = "\(part) \(word)"
       } else {
-        parts.append(word.count > room ? word.prefix(room - 1) + "…" : String(word))
+        parts.append(word.count > maxWidth ? word.prefix(maxWidth - 1) + "…" : String(word))
       }
     }
     return parts
@@ -85,7 +85,7 @@ struct Table {
   private var lastColumnOffset: Int { widths.dropLast().reduce(0) { $0 + $1 + 2 } }
 
   /// The width with the last column wrapped.
-  private var leastWidth: Int { lastColumnOffset + min(widths.last ?? 0, Self.narrow) }
+  private var minWidth: Int { lastColumnOffset + min(widths.last ?? 0, Self.narrow) }
 
   private var widestInnerText: Int? {
     let widths = widths
@@ -100,7 +100,8 @@ struct Table {
     return rows.indices.map { rows[$0].remove(at: column) }
   }
 
-  /// Empties the long cells of the first column, and returns for each row the cell, if it was one.
+  /// Clears the first-column cells longer than `limit`, and returns each row's removed cell, if
+  /// any.
   private mutating func extractFirstCells(longerThan limit: Int) -> [[String]] {
     rows.indices.map { row in
       guard rows[row][0].unicodeScalars.count > limit else { return [] }
@@ -111,10 +112,10 @@ struct Table {
 
   /// Each row, followed by the rows in which its last cell continues.
   private func wrappedRows(_ width: Int) -> [[[String]]] {
-    let (last, room) = (alignments.count - 1, width - lastColumnOffset)
-    guard room >= 4, alignments[last] == .left else { return rows.map { [$0] } }
+    let (last, maxWidth) = (alignments.count - 1, width - lastColumnOffset)
+    guard maxWidth >= 4, alignments[last] == .left else { return rows.map { [$0] } }
     return rows.map { row in
-      Self.fold(row[last], room).enumerated().map { number, part in
+      Self.fold(row[last], maxWidth).enumerated().map { number, part in
         (number == 0 ? Array(row[..<last]) : Array(repeating: "", count: last)) + [part]
       }
     }

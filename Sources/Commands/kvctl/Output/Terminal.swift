@@ -12,8 +12,8 @@ enum Terminal {
     var isTerminal: Bool { isatty(rawValue) == 1 }
   }
 
-  /// Colour only for people: on a terminal, unless `NO_COLOR` is set (no-color.org).
-  static let hasColour = Stream.output.isTerminal && getenv("NO_COLOR") == nil
+  /// Color is used only on a terminal, and only if `NO_COLOR` is unset (no-color.org).
+  static let hasColor = Stream.output.isTerminal && getenv("NO_COLOR") == nil
 
   enum Style: String {
     case bold = "1"
@@ -23,13 +23,14 @@ enum Terminal {
     case yellow = "33"
   }
 
-  /// Stands for ESC in styled text until it is written. It is random, so data cannot imitate it.
+  /// A placeholder for ESC in styled text until it is written. It is random so that data cannot
+  /// forge it.
   private static let styleMarker = "\u{1b}\(UInt64.random(in: 1 << 63 ... .max))"
 
   /// `text` as one line in a style, for `write` or a `Printer`. Styles do not nest.
-  static func styled(_ text: String, _ style: Style, hasColour: Bool = hasColour) -> String {
+  static func styled(_ text: String, _ style: Style, hasColor: Bool = hasColor) -> String {
     let line = ControlCharacters.escape(text)
-    return hasColour ? "\(styleMarker)[\(style.rawValue)m\(line)\(styleMarker)[0m" : line
+    return hasColor ? "\(styleMarker)[\(style.rawValue)m\(line)\(styleMarker)[0m" : line
   }
 
   /// The bytes to write for `text`. The only controls left are line feeds, tabs and `styled`'s.
@@ -69,24 +70,24 @@ enum Terminal {
     write(unescaped: Array("\r\u{1b}[K\(ControlCharacters.escape(text))".utf8), to: stream)
   }
 
-  /// One line on standard error; line ends inside the message become spaces.
-  static func complain(_ message: String) {
+  /// Prints one line to standard error. Newlines in the message become spaces.
+  static func printError(_ message: String) {
     let line = String(message.map { $0.isNewline ? " " : $0 })
     write("kvctl: \(ControlCharacters.escape(line))\n", to: .error)
   }
 
-  /// Whether somebody can answer a question.
-  static var canAsk: Bool { isatty(STDIN_FILENO) == 1 }
+  /// Whether standard input is a terminal, so that the user can be prompted.
+  static var isInteractive: Bool { isatty(STDIN_FILENO) == 1 }
 
-  /// Throws unless whoever sits at the terminal types `word`.
-  static func ask(_ question: String, toType word: String) throws(CommandFailure) {
-    write("\(question) Type \(word) to continue: ", to: .error)
+  /// Prompts the user, and throws unless they type `word`.
+  static func requireConfirmation(_ prompt: String, toType word: String) throws(CommandFailure) {
+    write("\(prompt) Type \(word) to continue: ", to: .error)
     guard readLine()?.filter({ $0 != " " }) == word else {
       throw CommandFailure("nothing was changed")
     }
   }
 
-  /// Columns of the terminal behind a stream; nil when it is none.
+  /// The terminal's width in columns, or nil if the stream is not a terminal.
   static func columns(of stream: Stream) -> Int? {
     var size = winsize()
     guard ioctl(stream.rawValue, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else { return nil }

@@ -1,7 +1,7 @@
 internal import ArgumentParser
 internal import LineOutput
 
-/// For tables that have more columns than fit 80 characters.
+/// The `--wide` flag, for tables with more columns than fit in 80 characters.
 struct WidthOption: ParsableArguments {
   @Flag(help: "Also show the columns that are hidden by default on a terminal.")
   private var wide = false

@@ -6,9 +6,9 @@ struct ProgressBar {
   private var drawn: ContinuousClock.Instant?
   private let interval: Duration = .milliseconds(100)
 
-  /// Redraws when the last drawing is old enough: what is asked for often costs little.
+  /// Redraws at most once per `interval`, so frequent calls are cheap.
   ///
-  /// - Parameter share: how much is done, 0 to 1; nil when nobody knows.
+  /// - Parameter share: the completed fraction from 0 to 1, or nil if unknown.
   mutating func update(share: Double?, _ text: @autoclosure () -> String) {
     guard isShown else { return }
     let now = ContinuousClock.now
@@ -19,7 +19,7 @@ struct ProgressBar {
     Terminal.replaceLine(with: line, on: .error)
   }
 
-  /// Wipes the line, so that the result stands where it was.
+  /// Erases the progress line so that the next output replaces it.
   mutating func clear() {
     if drawn != nil { Terminal.replaceLine(with: "", on: .error) }
     drawn = nil
@@ -32,9 +32,9 @@ struct ProgressBar {
     let filled = Int(done * Double(cells))
     let bar = String(repeating: "█", count: filled) + String(repeating: "░", count: cells - filled)
     let seconds = elapsed / .seconds(1)
-    let left =
-      done > 0.01 && seconds > 1 ? "  \(Figures.seconds(seconds / done - seconds)) left" : ""
-    let line = "\(bar) \(Int(done * 100)) %  \(text)\(left)"
+    let remaining =
+      done > 0.01 && seconds > 1 ? "  \(NumberFormat.seconds(seconds / done - seconds)) left" : ""
+    let line = "\(bar) \(Int(done * 100)) %  \(text)\(remaining)"
     return String(line.prefix(max(0, width - 1)))
   }
 }

@@ -4,7 +4,7 @@ internal import Synchronization
 final class TerminalMonitor: ProgressMonitor {
   private let bar = Mutex(ProgressBar())
 
-  var isInterrupted: Bool { Interruption.isRequested }
+  var isInterrupted: Bool { InterruptSignal.isRequested }
 
   func update(share: Double?, _ text: @autoclosure () -> String) {
     bar.withLock { $0.update(share: share, text()) }
@@ -14,10 +14,10 @@ final class TerminalMonitor: ProgressMonitor {
 
   func warn(_ message: String) {
     clear()
-    Terminal.complain(message)
+    Terminal.printError(message)
   }
 
-  func stopPolling() { Interruption.stopWatching() }
+  func stopPolling() { InterruptSignal.stopWatching() }
 }
 
 extension InputFile {

@@ -7,9 +7,9 @@ internal import RaftTypes
 internal import WriteAheadLog
 
 extension RecoveryPlan {
-  /// The plan for people.
+  /// The plan as human-readable lines.
   ///
-  /// - Parameter withNext: whether it says what to do.
+  /// - Parameter withNext: whether to include the recommended next steps.
   func lines(_ state: ReplayedState, withNext: Bool = true) -> [String] {
     let joint = membership.isJoint ? ", membership change in progress" : ""
     var lines = [
@@ -25,24 +25,24 @@ extension RecoveryPlan {
     lines += [
       "",
       "best       \(copies[best].directory): has the latest log, up to "
-        + Self.words(copies[best].last),
-      "kept       everything up to \(Self.words(kept)), written \(keptTime.utc):",
-      "           \(Figures.counted(store.statistics.keys, "key")) at revision "
-        + "\(store.revision.number), state hash \(Figures.hash(store.stateHash))",
+        + Self.describe(copies[best].last),
+      "kept       everything up to \(Self.describe(kept)), written \(keptTime.utc):",
+      "           \(NumberFormat.counted(store.statistics.keys, "key")) at revision "
+        + "\(store.revision.number), state hash \(NumberFormat.hash(store.stateHash))",
     ]
-    lines += fillLines
-    let rest = Figures.grouped(kept.index.distance(from: proven))
+    lines += repairLines
+    let rest = NumberFormat.grouped(kept.index.distance(from: knownCommitted))
     lines.append(
-      proven == .zero
+      knownCommitted == .zero
         ? "committed  unknown, because there is no snapshot; all entries are kept"
-        : "committed  entries up to \(proven.number) (in a snapshot); the \(rest) later "
+        : "committed  entries up to \(knownCommitted.number) (in a snapshot); the \(rest) later "
           + "entries are also kept, even if never acknowledged")
     lines += lossLines + addressLines
     return withNext ? lines + [""] + nextLines : lines
   }
 
   private var nextLines: [String] {
-    let places = membership.members.values.map { "\($0.id.number) at \($0.peerAddress)" }
+    let addresses = membership.members.values.map { "\($0.id.number) at \($0.peerAddress)" }
     guard !hasQuorum || moved.isEmpty else {
       return [
         "next       nothing is lost, and no recovery is needed: update the member addresses, and "
@@ -53,7 +53,7 @@ extension RecoveryPlan {
     guard !hasQuorum else {
       return [
         "next       these directories form a quorum: no recovery is needed, start their nodes",
-        "           their peer addresses: \(places.joined(separator: ", "));",
+        "           their peer addresses: \(addresses.joined(separator: ", "));",
         "           if their addresses have changed, run kvctl recover address",
       ]
     }
@@ -95,9 +95,9 @@ extension RecoveryPlan {
     return table
   }
 
-  private var fillLines: [String] {
+  private var repairLines: [String] {
     var sources: [Int: Int] = [:]
-    for fill in fills { sources[fill.copy, default: 0] += 1 }
+    for repair in repairs { sources[repair.copy, default: 0] += 1 }
     return sources.sorted { $0.key < $1.key }.map { copy, count in
       "repaired   \(count) corrupt entries, using \(copies[copy].directory)"
     }
@@ -105,11 +105,11 @@ extension RecoveryPlan {
 
   private var lossLines: [String] {
     var lines: [String] = []
-    if let hole {
-      let count = copies[best].last.index.distance(from: hole.index) + 1
+    if let firstLost {
+      let count = copies[best].last.index.distance(from: firstLost.index) + 1
       lines.append(
         Terminal.styled(
-          "lost       \(Figures.grouped(count)) entries starting at \(Self.words(hole)): no "
+          "lost       \(NumberFormat.grouped(count)) entries starting at \(Self.describe(firstLost)): no "
             + "directory has an intact copy of that entry", .red))
     }
     if mayLoseMore {
@@ -118,7 +118,7 @@ extension RecoveryPlan {
           "at risk    writes acknowledged after entry \(kept.index.number): possibly "
             + "everything since \(keptTime.utc); nodes \(Self.list(lostVoters)) could form a "
             + "quorum without these nodes", .yellow))
-    } else if hole == nil {
+    } else if firstLost == nil {
       lines.append(
         Terminal.styled(
           """
@@ -131,7 +131,7 @@ extension RecoveryPlan {
     return lines
   }
 
-  static func words(_ position: LogPosition) -> String {
+  static func describe(_ position: LogPosition) -> String {
     "entry \(position.index.number) of term \(position.term.number)"
   }
 

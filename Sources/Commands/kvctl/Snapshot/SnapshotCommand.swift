@@ -3,5 +3,7 @@ internal import ArgumentParser
 struct SnapshotCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "snapshot", abstract: "Save, verify and restore snapshots.",
-    subcommands: [SnapshotSave.self, SnapshotVerify.self, SnapshotRestore.self])
+    subcommands: [
+      SnapshotSaveCommand.self, SnapshotVerifyCommand.self, SnapshotRestoreCommand.self,
+    ])
 }

@@ -1,18 +1,18 @@
 internal import ClientProtocol
 internal import RaftTypes
 
-/// `status` for people: one screen, the worst news first.
+/// The human-readable output of `kvctl status`: one screen, with overall health first.
 struct StatusScreen {
   let status: ClusterStatus
   /// Whether to show the columns that do not fit 80 characters.
   var isWide = false
 
-  static let twoVoters =
+  static let twoVotersWarning =
     "two voters tolerate no failure: add a third or a witness (kvctl setup --join TOKEN "
     + "--witness), or, before shutting one down, run kvctl member demote NODE"
 
   var lines: [String] {
-    [verdict, leaderLine, addressLine] + backupLines + learnerLines + levelLines + [""]
+    [healthLine, leaderLine, addressLine] + backupLines + learnerLines + levelLines + [""]
       + nodeTable.omitting(isWide ? [] : ["TERM", "APPLIED", "STATE"]).lines
       + warnings
   }
@@ -23,12 +23,13 @@ struct StatusScreen {
   private var reachable: Int { voters.count { $0.reachable } }
   private var needed: Int { voters.count / 2 + 1 }
 
-  private var verdict: String {
+  private var healthLine: String {
     guard !voters.isEmpty else {
       return Terminal.styled("not a member", .red) + "   this node has not joined a cluster"
     }
     let quorum =
-      "\(reachable) of \(voters.count) voters reachable, \(needed) needed" + stragglers + others
+      "\(reachable) of \(voters.count) voters reachable, \(needed) needed" + laggingNote
+      + nonVoterNote
     guard status.leader != nil, reachable >= needed else {
       let problem = status.nodes.contains(where: \.isSuperseded) ? "superseded" : "no quorum"
       return Terminal.styled(problem, .red) + "   \(quorum)"
@@ -36,42 +37,43 @@ struct StatusScreen {
     guard voters.count(where: \.canStore) >= needed else {
       return Terminal.styled("cannot write", .red) + "   \(quorum); too few have a working disk"
     }
-    let mood: Terminal.Style = status.canLose > 0 ? .green : .yellow
-    let reserve = status.canLose > 0 ? "can lose \(status.canLose) more" : "cannot lose any more"
-    return Terminal.styled(reserve, mood) + "   \(quorum)"
+    let style: Terminal.Style = status.canLose > 0 ? .green : .yellow
+    let tolerance = status.canLose > 0 ? "can lose \(status.canLose) more" : "cannot lose any more"
+    return Terminal.styled(tolerance, style) + "   \(quorum)"
   }
 
-  /// Why fewer may fail than the reachable ones would allow. While a voter leaves, its successor's
-  /// half decides as well.
-  private var stragglers: String {
+  /// Explains a failure tolerance lower than the number of reachable voters suggests. Omitted
+  /// during joint consensus, where the new configuration also limits it.
+  private var laggingNote: String {
     guard status.leader != nil, !voters.contains(where: { $0.standing == .leaving }) else {
       return ""
     }
     return status.canLose < reachable - needed ? ", some are lagging" : ""
   }
 
-  /// Who belongs to the cluster, or is here, and does not decide.
-  private var others: String {
-    status.nodes.filter { !voters.contains($0) }.map { ", \($0.id) \(Self.word($0.standing))" }
+  /// Lists the nodes that are not voters, each with its member status.
+  private var nonVoterNote: String {
+    status.nodes.filter { !voters.contains($0) }.map { ", \($0.id) \(Self.label($0.standing))" }
       .joined()
   }
 
-  private static func word(_ standing: Standing) -> String {
-    standing == .stranger ? "not a member" : standing.rawValue
+  private static func label(_ status: MemberStatus) -> String {
+    status == .stranger ? "not a member" : status.rawValue
   }
 
   private static func role(of node: NodeStatus) -> String {
-    guard node.standing == .voter else { return word(node.standing) }
+    guard node.standing == .voter else { return label(node.standing) }
     return node.details?.isWitness == true && node.role == .follower
       ? "witness" : node.role.rawValue
   }
 
   private var leaderLine: String {
-    let place = "term \(status.term.number), revision \(Figures.grouped(status.revision.number))"
+    let position =
+      "term \(status.term.number), revision \(NumberFormat.grouped(status.revision.number))"
     guard let leader = status.nodes.first(where: { $0.id == status.leader }) else {
-      return "leader   \(Terminal.styled("none", .red))   \(place)"
+      return "leader   \(Terminal.styled("none", .red))   \(position)"
     }
-    return "leader   \(leader.id) at \(leader.clientAddress)   \(place)"
+    return "leader   \(leader.id) at \(leader.clientAddress)   \(position)"
   }
 
   private var addressLine: String {
@@ -84,11 +86,11 @@ struct StatusScreen {
     return "address  \(vip.address) \(holder)" + cluster
   }
 
-  /// Nothing if a node's version does not say.
+  /// The backup status. Empty if it is unknown because a node's version does not report it.
   private var backupLines: [String] {
     let reachable = status.nodes.filter(\.reachable)
-    let makers = reachable.filter { $0.makesBackups == true }.map { "\($0.id)" }
-    guard makers.isEmpty else { return ["backups  on " + makers.joined(separator: ", ")] }
+    let backupNodes = reachable.filter { $0.makesBackups == true }.map { "\($0.id)" }
+    guard backupNodes.isEmpty else { return ["backups  on " + backupNodes.joined(separator: ", ")] }
     guard reachable.allSatisfy({ $0.makesBackups != nil }) else { return [] }
     return [
       "backups  " + Terminal.styled("none", .yellow)
@@ -106,7 +108,7 @@ struct StatusScreen {
     return learners.isEmpty ? [] : ["lag      " + learners.joined(separator: ", ")]
   }
 
-  /// Only where there is something to do.
+  /// The upgrade status. Empty if the cluster is at the newest feature level.
   private var levelLines: [String] {
     guard status.level < status.newestLevel else { return [] }
     let behind = status.behindNewest.map { "\($0)" }.joined(separator: ", ")
@@ -134,23 +136,24 @@ struct StatusScreen {
       table.add([
         "\(node.id)", Self.role(of: node),
         node.clientAddress, "\(node.pid)",
-        "\(node.term.number)", Figures.grouped(node.appliedIndex.number),
-        Figures.grouped(newest.distance(from: node.appliedIndex)), Figures.grouped(node.keys),
-        Figures.bytes(node.diskBytes), Figures.hash(node.stateHash),
+        "\(node.term.number)", NumberFormat.grouped(node.appliedIndex.number),
+        NumberFormat.grouped(newest.distance(from: node.appliedIndex)),
+        NumberFormat.grouped(node.keys),
+        NumberFormat.bytes(node.diskBytes), NumberFormat.hash(node.stateHash),
       ])
     }
     return table
   }
 
-  /// What the nodes say of themselves. Equal logs must have made equal states; anything else is a
-  /// defect that nobody should overlook.
+  /// The nodes' own warnings, plus any state hash mismatch. Nodes at the same applied index must
+  /// have the same state, so a mismatch is a serious defect.
   private var warnings: [String] {
     let alive = status.nodes.filter(\.reachable)
     var found = alive.flatMap { node in
       node.remarks.map { Terminal.styled("\(node.id) \($0)", .red) }
     }
-    for (place, node) in alive.enumerated() {
-      for other in alive[(place + 1)...]
+    for (index, node) in alive.enumerated() {
+      for other in alive[(index + 1)...]
       where node.appliedIndex == other.appliedIndex && node.stateHash != other.stateHash {
         let text =
           "\(node.id) and \(other.id) differ in state hash at index "
@@ -158,7 +161,7 @@ struct StatusScreen {
         found.append(Terminal.styled(text, .red))
       }
     }
-    if voters.count == 2 { found.append(Terminal.styled(Self.twoVoters, .yellow)) }
+    if voters.count == 2 { found.append(Terminal.styled(Self.twoVotersWarning, .yellow)) }
     return found.isEmpty ? [] : [""] + found
   }
 }

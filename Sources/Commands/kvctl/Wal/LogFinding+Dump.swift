@@ -5,7 +5,7 @@ internal import RaftTypes
 internal import WriteAheadLog
 
 extension LogFinding {
-  /// One line for the finding; for a record, one for each of its entries.
+  /// The `wal dump` output for this item: one line, or one per entry for a log record.
   func dump(as format: OutputFormat) -> [String] {
     switch format {
     case .simple, .table: plainLines
@@ -16,12 +16,12 @@ extension LogFinding {
   private var plainLines: [String] {
     switch self {
     case .identity(let identity): return ["\(identity)"]
-    case .ballot(let ballot, let lost):
-      return ["ballot    \(ballot.text)\(lost.isEmpty ? "" : ", lost copies \(lost)")"]
+    case .ballot(let hardState, let lost):
+      return ["ballot    \(hardState.text)\(lost.isEmpty ? "" : ", lost copies \(lost)")"]
     case .snapshot(let file):
-      let hash = Figures.hash(file.descriptor.stateHash)
+      let hash = NumberFormat.hash(file.descriptor.stateHash)
       return [
-        "snapshot  \(file.descriptor.position) \(Figures.bytes(UInt64(file.size))) state \(hash)"
+        "snapshot  \(file.descriptor.position) \(NumberFormat.bytes(UInt64(file.size))) state \(hash)"
       ]
     case .segment(let segment):
       let reset = segment.isReset ? ", supersedes earlier segments" : ""
@@ -94,7 +94,7 @@ extension Payload {
     case .genesis: "genesis"
     case .termStart: "term_start"
     case .membership: "membership"
-    case .command(let bytes): "command \(CommandText.summary(bytes))"
+    case .command(let bytes): "command \(LogCommandFormatter.summary(bytes))"
     case .address: "address"
     case .snapshotMark: "snapshot_mark"
     case .level(let level): "level \(level.number)"
@@ -109,7 +109,7 @@ extension Payload {
   }
 }
 
-extension Ballot? {
+extension HardState? {
   fileprivate var text: String {
     guard let self else { return "lost: the next start assigns a new disk ID" }
     return "term \(self.term.number), vote \(self.vote.map { "\($0)" } ?? "none")"

@@ -2,7 +2,7 @@ internal import JSONText
 internal import RaftTypes
 internal import WriteAheadLog
 
-/// What `wal verify` counted.
+/// The counts and problems that `wal verify` reports.
 struct LogSummary: Equatable {
   private(set) var identity = ""
   private(set) var segments = 0
@@ -11,13 +11,13 @@ struct LogSummary: Equatable {
   private(set) var snapshots = 0
   private(set) var first: LogPosition?
   private(set) var last: LogPosition?
-  /// Where a write was interrupted.
+  /// The file and offset of a torn write at the end of the log, if any.
   private(set) var tornTail: String?
-  /// One line for each finding that a healthy directory has not.
-  private(set) var troubles: [String] = []
+  /// One line for each problem found in the directory.
+  private(set) var problems: [String] = []
 
   mutating func count(_ finding: LogFinding) {
-    if finding.isTrouble { troubles.append(contentsOf: finding.dump(as: .simple).prefix(1)) }
+    if finding.isTrouble { problems.append(contentsOf: finding.dump(as: .simple).prefix(1)) }
     switch finding {
     case .identity(let found): identity = "\(found)"
     case .ballot, .damage, .faulty: break
@@ -27,7 +27,7 @@ struct LogSummary: Equatable {
       records += 1
       entries += found.count
       if first == nil { first = record.first }
-      // A record that fills faulty slots lies before the end of the log.
+      // A repair record replaces earlier corrupt entries, so it does not mark the end of the log.
       if !record.isFill { last = record.last }
     case .tornTail(let path, let offset): tornTail = "\(path) at byte \(offset)"
     }
@@ -37,12 +37,12 @@ struct LogSummary: Equatable {
     var lines = [identity]
     let span = first.flatMap { first in last.map { "\(first) to \($0)" } } ?? "empty"
     lines.append(
-      "log       \(Figures.grouped(entries)) entries in \(Figures.grouped(records)) records and "
+      "log       \(NumberFormat.grouped(entries)) entries in \(NumberFormat.grouped(records)) records and "
         + "\(segments) segments: \(span)")
     lines.append("snapshots \(snapshots)")
     if let tornTail { lines.append("torn tail \(tornTail): the next start truncates it") }
-    lines += troubles.map { Terminal.styled($0, .red) }
-    if troubles.isEmpty { lines.append(Terminal.styled("sound", .green)) }
+    lines += problems.map { Terminal.styled($0, .red) }
+    if problems.isEmpty { lines.append(Terminal.styled("sound", .green)) }
     return lines
   }
 
@@ -60,7 +60,7 @@ struct LogSummary: Equatable {
     if let tornTail { writer.value(tornTail) } else { writer.null() }
     writer.name("troubles")
     writer.beginArray()
-    for trouble in troubles { writer.value(trouble) }
+    for problem in problems { writer.value(problem) }
     writer.endArray()
     writer.endObject()
     return writer.bytes

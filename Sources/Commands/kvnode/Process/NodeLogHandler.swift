@@ -6,7 +6,7 @@ import Synchronization
 
 /// Writes the node's log in the format of `log.format`, without excessive repetition.
 struct NodeLogHandler: LogHandler {
-  private static let repeats = Mutex(RepeatFilter())
+  private static let repeats = Mutex(RepeatedLogFilter())
 
   var logLevel = Logger.Level.info
   var metadata = Logger.Metadata()

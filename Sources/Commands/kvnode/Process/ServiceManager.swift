@@ -3,8 +3,8 @@ import NIOCore
 
 /// The service manager that may have started this process (sd_notify(3)).
 enum ServiceManager {
-  /// The node serves. From now on its event loop, which does all of its work, reports that it
-  /// turns, as often as the manager wants.
+  /// Reports readiness, then sends watchdog pings at the configured interval. They are sent from
+  /// the node's event loop, so a stalled loop triggers the watchdog.
   static func serving(on loop: any EventLoop) {
     _ = process_notify("READY=1")
     let period = process_watchdog_period()

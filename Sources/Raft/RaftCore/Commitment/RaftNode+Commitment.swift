@@ -17,27 +17,27 @@ extension RaftNode {
     if leaseFrom == nil { renewLease() }
   }
 
-  /// Moves the commit index, never back and never beyond the log.
+  /// Advances the commit index, which never decreases or passes the end of the log.
   mutating func advanceCommit(to index: LogIndex) {
     commit = max(commit, min(index, log.last.index))
-    hearOfCommitted(commit)
+    noteCommitted(commit)
   }
 
   /// Gives newly committed entries to the state machine, in order, up to the first slot without its
   /// body.
-  mutating func handOutCommitted() {
+  mutating func deliverCommitted() {
     guard handedOut < commit, stateIsSound, !holdsBackEntries else { return }
-    // Ends when the next entry is not in memory; the last pass has then asked storage for it.
-    while handedOut < commit, handOut(entriesToApply()) || handOut(recalledToApply()) {}
+    // Stops at the first entry that is not in memory. By then it has been requested from storage.
+    while handedOut < commit, deliver(entriesToApply()) || deliver(readBackEntriesToApply()) {}
   }
 
   private func entriesToApply() -> [Entry] {
     log.entries(from: handedOut.next, through: commit, limit: .max)
   }
 
-  /// - Parameter entries: committed ones that follow what was handed out.
-  /// - Returns: whether there were any.
-  private mutating func handOut(_ entries: [Entry]) -> Bool {
+  /// - Parameter entries: The committed entries that follow the last delivered one.
+  /// - Returns: False if `entries` is empty.
+  private mutating func deliver(_ entries: [Entry]) -> Bool {
     guard let last = entries.last else { return false }
     handedOut = last.index
     effects.committed.append(contentsOf: entries)

@@ -4,17 +4,18 @@ internal import RaftTypes
 // How a node becomes leader (§5.2). It asks for pre-votes first, so that a node that was cut off
 // does not raise the others' terms (§9.6).
 extension RaftNode {
-  /// Asks for pre-votes: could an election be won?
-  mutating func rehearse() {
-    refuseAskedReads()
-    guard mayCampaign, !isLoyal else {
-      role = .follower(Follower(leader: nil, deadline: patience()))
+  /// Requests pre-votes to check whether an election could be won.
+  mutating func startPreVote() {
+    rejectForwardedReads()
+    guard mayCampaign, !hasVotePromise else {
+      role = .follower(Follower(leader: nil, deadline: nextElectionDeadline()))
       return
     }
     var campaign = Campaign(
-      candidacy: term.next, isTransfer: false, isEarly: isEarly, heard: leaderContact,
-      deadline: isEarly ? earlyRetry : isStarting ? startRetry : patience())
-    // It is repeated every few milliseconds and keeps the answers to the same question.
+      candidacy: term.next, isTransfer: false, isEarly: isEarly, lastLeaderContact: leaderContact,
+      deadline: isEarly ? earlyRetry : isStarting ? startRetry : nextElectionDeadline())
+    // Early and startup pre-votes repeat every few milliseconds, so keep the grants already
+    // received for this term.
     if case .preCandidate(let former) = role, former.isEarly || isStarting,
       former.candidacy == term.next
     {
@@ -22,26 +23,26 @@ extension RaftNode {
     }
     campaign.votes[id] = true
     role = .preCandidate(campaign)
-    ask(campaign) { .preVoteRequest($0) }
+    requestVotes(campaign) { .preVoteRequest($0) }
     tally(campaign)
   }
 
-  /// Stands for election in the next term. The own vote counts once it is durable.
+  /// Starts an election in the next term. The node's own vote counts once it is durable.
   mutating func campaign(isTransfer: Bool) {
-    if isLeader { resign() }
-    refuseAskedReads()
+    if isLeader { stepDown() }
+    rejectForwardedReads()
     let isEarly = isEarly
-    promise(term.next, vote: id)
+    setHardState(term.next, vote: id)
     let campaign = Campaign(
-      candidacy: term, isTransfer: isTransfer, isEarly: isEarly, heard: leaderContact,
-      deadline: isEarly || isStarting ? earlyPatience() : patience())
+      candidacy: term, isTransfer: isTransfer, isEarly: isEarly, lastLeaderContact: leaderContact,
+      deadline: isEarly || isStarting ? earlyTimeout() : nextElectionDeadline())
     role = .candidate(campaign)
-    ask(campaign) { .voteRequest($0) }
+    requestVotes(campaign) { .voteRequest($0) }
   }
 
   mutating func countPreVote(_ reply: VoteReply, from voter: NodeID) {
     guard case .preCandidate(var campaign) = role, reply.candidacy == campaign.candidacy else {
-      return  // the answer to an older rehearsal (pitfall 10)
+      return  // reply to an earlier pre-vote (pitfall 10)
     }
     campaign.votes[voter] = reply.granted
     role = .preCandidate(campaign)
@@ -52,25 +53,26 @@ extension RaftNode {
     guard case .candidate(var campaign) = role, reply.candidacy == campaign.candidacy else {
       return
     }
-    // A vote that was granted stays granted: a later refusal answers a copy of the request.
+    // A granted vote stays granted. A later rejection can only be the reply to a duplicate request.
     campaign.votes[voter] = reply.granted || campaign.votes[voter] == true
     if reply.granted {
-      campaign.heard = max(campaign.heard, now - reply.leaderSilence.shortened)
+      campaign.lastLeaderContact = max(
+        campaign.lastLeaderContact, now - reply.leaderSilence.shortened)
     }
     role = .candidate(campaign)
     tally(campaign)
   }
 
-  mutating func ballotBecameDurable(_ durable: Ballot) {
+  mutating func hardStateBecameDurable(_ durable: HardState) {
     guard durable == ballot else { return }
-    durableBallot = durable
+    durableHardState = durable
     guard case .candidate(var campaign) = role, durable.vote == id else { return }
     campaign.votes[id] = true
     role = .candidate(campaign)
     tally(campaign)
   }
 
-  private mutating func ask(_ campaign: Campaign, _ message: (VoteRequest) -> Message) {
+  private mutating func requestVotes(_ campaign: Campaign, _ message: (VoteRequest) -> Message) {
     guard let membership else { return }
     let request = VoteRequest(
       candidacy: campaign.candidacy, lastLog: log.last, isTransfer: campaign.isTransfer)
@@ -84,10 +86,10 @@ extension RaftNode {
     switch (Quorum.tally(in: membership) { campaign.votes[$0] }, role) {
     case (.pending, _), (_, .follower), (_, .leader): break
     case (.won, .preCandidate): self.campaign(isTransfer: false)
-    case (.won, .candidate(let winner)): lead(heard: winner.heard)
-    case (.lost, .preCandidate) where isEarly || isStarting: break  // asks again at once
+    case (.won, .candidate(let winner)): becomeLeader(lastLeaderContact: winner.lastLeaderContact)
+    case (.lost, .preCandidate) where isEarly || isStarting: break  // retried shortly
     case (.lost, .preCandidate), (.lost, .candidate):
-      let deadline = isEarly || isStarting ? earlyPatience() : patience()
+      let deadline = isEarly || isStarting ? earlyTimeout() : nextElectionDeadline()
       role = .follower(Follower(leader: nil, deadline: deadline))
     }
   }

@@ -1,21 +1,22 @@
 internal import Determinism
 internal import RaftTypes
 
-// The fast path after a process crashed (deviation from §5.2: docs/internals/PAPER-MAP.md). When a
-// process dies, its kernel closes its connections at once, so a follower need not wait for an
+// Fast election after a process crash (a deviation from §5.2; see docs/internals/PAPER-MAP.md). The
+// kernel closes a dead process's connections immediately, so followers need not wait for an
 // election timeout.
 //
-// It loosens the rule that a new leader exists only after a majority has not heard the old one for
-// an election timeout. The log's safety does not need that rule, but a lease does. So a leader
-// knows when its voters last heard an older one (`Leadership.heard`), and uses a lease of its own
-// only when every older one is over. A node that offers lease reads keeps the rule.
+// This relaxes the rule that a new leader is elected only after a majority has had no leader
+// contact for an election timeout. Log safety does not need that rule, but leases do. A leader
+// therefore tracks its voters' last contact with an earlier leader
+// (`LeaderState.lastLeaderContact`) and uses its own lease only after all earlier leases have
+// expired. Nodes with lease reads enabled do not use this path.
 extension RaftNode {
   /// The connection from `peer` has ended, after all its messages were delivered.
-  mutating func loseConnection(to peer: NodeID) {
+  mutating func handleConnectionLoss(to peer: NodeID) {
     guard !settings.leaseReads, case .follower(let follower) = role, follower.leader == peer
     else { return }
-    role.follower?.isForsaken = true
-    let first = now + turn(after: peer)
+    role.follower?.lostLeaderConnection = true
+    let first = now + campaignDelay(after: peer)
     role.follower?.deadline = min(follower.deadline, first)
   }
 
@@ -23,16 +24,16 @@ extension RaftNode {
   var isEarly: Bool {
     switch role {
     case .follower(let follower):
-      follower.isForsaken && now < leaderContact + settings.electionLeast
+      follower.lostLeaderConnection && now < leaderContact + settings.electionLeast
     case .preCandidate(let campaign), .candidate(let campaign):
       campaign.isEarly && now < leaderContact + settings.electionLeast
     case .leader: false
     }
   }
 
-  /// How long this node waits so that voters campaign one after the other, and the first has won
-  /// before the second asks: a fifth of a heartbeat each, enough for a round trip and a sync.
-  private func turn(after leader: NodeID) -> TimeSpan {
+  /// Staggers campaigns so that the first voter wins before the second starts. Each gets a fifth of
+  /// a heartbeat interval, enough for a round trip and a sync.
+  private func campaignDelay(after leader: NodeID) -> TimeSpan {
     let others = membership?.voters.filter { $0 != leader } ?? []
     let rank = UInt64(others.firstIndex(of: id) ?? 0)
     return settings.heartbeat * rank / 5
@@ -44,7 +45,7 @@ extension RaftNode {
 
   /// How long an early candidate waits for votes. It is short, because a collision would otherwise
   /// cost the election timeout that this path saves.
-  mutating func earlyPatience() -> Instant {
-    now + dice.span(from: settings.heartbeat, to: settings.heartbeat * 2)
+  mutating func earlyTimeout() -> Instant {
+    now + random.span(from: settings.heartbeat, to: settings.heartbeat * 2)
   }
 }

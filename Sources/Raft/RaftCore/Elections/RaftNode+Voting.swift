@@ -3,54 +3,56 @@ internal import RaftTypes
 
 // How a vote is granted (§5.2, §5.4.1, §9.6).
 extension RaftNode {
-  /// Whether a leader is known to be at work; then nobody else gets a vote. A follower hears the
-  /// leader, unless its connection broke. A leader counts from when it asked for the latest answers
-  /// of a quorum.
-  var leaderIsAtWork: Bool {
+  /// Whether a leader is known to be active, in which case votes are withheld. A follower needs
+  /// recent contact over an unbroken connection. A leader measures from the send time of the last
+  /// round that a quorum acknowledged.
+  var hasActiveLeader: Bool {
     switch role {
     case .leader(let leadership):
       now < leadership.rounds.confirmedSentAt + settings.electionLeast
     case .follower(let follower):
-      follower.leader != nil && !follower.isForsaken
+      follower.leader != nil && !follower.lostLeaderConnection
         && now < leaderContact + settings.electionLeast
     case .preCandidate, .candidate: false
     }
   }
 
   /// Whether to ignore a request for a vote, its term included.
-  func isDeaf(to request: VoteRequest) -> Bool {
-    now < votesFrom || ((leaderIsAtWork || isLoyal) && !request.isTransfer)
+  func shouldIgnore(to request: VoteRequest) -> Bool {
+    now < earliestVoteTime || ((hasActiveLeader || hasVotePromise) && !request.isTransfer)
   }
 
-  mutating func answerPreVote(_ request: VoteRequest, from candidate: NodeID) {
+  mutating func handlePreVote(_ request: VoteRequest, from candidate: NodeID) {
     let granted =
-      mayVote && now >= votesFrom && !leaderIsAtWork && !isLoyal && request.candidacy > term
-      && isComplete(request.lastLog)
+      mayVote && now >= earliestVoteTime && !hasActiveLeader && !hasVotePromise
+      && request.candidacy > term
+      && isUpToDate(request.lastLog)
     send(.preVoteReply(reply(to: request, granted: granted)), to: candidate)
     if granted { yieldStart(to: candidate) }
   }
 
-  mutating func answerVote(_ request: VoteRequest, from candidate: NodeID) {
+  mutating func handleVote(_ request: VoteRequest, from candidate: NodeID) {
     let isFree = ballot.vote == nil && leader == nil
     let granted =
-      mayVote && now >= votesFrom && (!isLoyal || request.isTransfer)
+      mayVote && now >= earliestVoteTime && (!hasVotePromise || request.isTransfer)
       && request.candidacy == term
-      && (isFree || ballot.vote == candidate) && isComplete(request.lastLog)
+      && (isFree || ballot.vote == candidate) && isUpToDate(request.lastLog)
     if granted {
-      if ballot.vote == nil { promise(term, vote: candidate) }
+      if ballot.vote == nil { setHardState(term, vote: candidate) }
       if case .follower = role {
-        let deadline = patience()
+        let deadline = nextElectionDeadline()
         role.follower?.deadline = deadline
       } else {
-        // A pre-vote binds nobody; a node that grants one gives up its own campaign.
-        follow(nil, in: term)
+        // Granting a vote ends this node's own pre-vote campaign, which is non-binding.
+        becomeFollower(nil, in: term)
       }
     }
     send(.voteReply(reply(to: request, granted: granted)), to: candidate)
   }
 
-  /// Whether a log that ends there has everything that this node knows to be chosen (§5.4.1).
-  private func isComplete(_ last: LogPosition) -> Bool {
+  /// Whether a log ending at `last` is at least as up to date as this node's and covers every entry
+  /// known to be committed (§5.4.1).
+  private func isUpToDate(_ last: LogPosition) -> Bool {
     last >= log.last && last.index >= chosen
   }
 

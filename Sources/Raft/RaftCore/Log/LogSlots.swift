@@ -1,99 +1,99 @@
 internal import Determinism
 internal import RaftTypes
 
-/// The slots of a log in memory, and their weights. A snapshot may drop half a million of them, and
-/// neither adding them up nor freeing them may take long in one step.
+/// The in-memory log slots with running totals of their size (`Entry.weight`). A snapshot may drop
+/// half a million slots, so neither summing nor freeing them may take long in one step.
 ///
-/// Invariants: a place's `total` is the weight of all slots up to its own, since the log began in
-/// memory. The first `left` places have no bodies, except for those that were filled later.
+/// Invariants: each `total` is the cumulative size up to and including that slot. The first
+/// `evictedCount` slots have no bodies, unless they were repaired later.
 struct LogSlots: Sendable {
-  private struct Place: Sendable {
-    var slot: HeldSlot
+  private struct WeightedSlot: Sendable {
+    var slot: InMemoryLogSlot
     var total: Int
 
     /// Drops the body; returns the total.
-    mutating func leave() -> Int {
+    mutating func evict() -> Int {
       if case .entry(let entry) = slot { slot = .onDisk(entry.position) }
       return total
     }
   }
 
-  private var places = ChunkedQueue<Place>()
-  /// The weight of all dropped slots, and of all slots that ever were in memory.
-  private var forgotten = 0
-  private var appended = 0
-  /// Places whose bodies left memory, and the weight of all bodies that ever left or were dropped.
-  private(set) var left = 0
-  private var leftTotal = 0
+  private var slots = ChunkedQueue<WeightedSlot>()
+  /// Cumulative sizes of all dropped slots and of all slots ever appended.
+  private var droppedWeight = 0
+  private var appendedWeight = 0
+  /// The number of slots with evicted bodies, and the cumulative size of all evicted or dropped
+  /// bodies.
+  private(set) var evictedCount = 0
+  private var evictedWeight = 0
 
   init(_ slots: [LogSlot]) {
-    for slot in slots { append(HeldSlot(slot)) }
+    for slot in slots { append(InMemoryLogSlot(slot)) }
   }
 
-  var count: Int { places.count }
-  var last: HeldSlot? { places.last?.slot }
-  /// Weight of all slots, wherever their bodies are.
-  var weight: Int { appended - forgotten }
-  /// Weight of those whose bodies are in memory.
-  var held: Int { appended - leftTotal }
+  var count: Int { slots.count }
+  var last: InMemoryLogSlot? { slots.last?.slot }
+  /// The size of all slots in bytes, including evicted bodies.
+  var weight: Int { appendedWeight - droppedWeight }
+  /// The size of the bodies held in memory, in bytes.
+  var residentWeight: Int { appendedWeight - evictedWeight }
   /// Dropped slots whose memory is not freed yet.
-  var waiting: Int { places.waiting }
+  var unfreedCount: Int { slots.waiting }
 
-  subscript(offset: Int) -> HeldSlot { places[offset].slot }
+  subscript(offset: Int) -> InMemoryLogSlot { slots[offset].slot }
 
-  /// What the slots at `range` weigh.
+  /// The size in bytes of the slots in `range`.
   func weight(of range: Range<Int>) -> Int {
     guard !range.isEmpty else { return 0 }
-    let before = range.lowerBound == 0 ? forgotten : places[range.lowerBound - 1].total
-    return places[range.upperBound - 1].total - before
+    let before = range.lowerBound == 0 ? droppedWeight : slots[range.lowerBound - 1].total
+    return slots[range.upperBound - 1].total - before
   }
 
-  mutating func append(_ slot: HeldSlot) {
-    appended += Self.weight(slot)
-    places.append(Place(slot: slot, total: appended))
+  mutating func append(_ slot: InMemoryLogSlot) {
+    appendedWeight += Self.weight(slot)
+    slots.append(WeightedSlot(slot: slot, total: appendedWeight))
   }
 
-  /// Gives the slot at `offset` its body. The totals of all later slots change, so this is for
-  /// damage only.
+  /// Restores the body of a corrupt slot. Takes linear time, because all later totals change.
   mutating func fill(_ entry: Entry, at offset: Int) {
-    let more = entry.weight - Self.weight(places[offset].slot)
-    places[offset].slot = .entry(entry)
-    for place in offset..<count { places[place].total += more }
-    appended += more
-    if offset < left { leftTotal += more }
+    let more = entry.weight - Self.weight(slots[offset].slot)
+    slots[offset].slot = .entry(entry)
+    for index in offset..<count { slots[index].total += more }
+    appendedWeight += more
+    if offset < evictedCount { evictedWeight += more }
   }
 
   /// Drops the first `count` slots.
   mutating func removeFirst(_ count: Int) {
     guard count > 0 else { return }
-    forgotten = places[count - 1].total
-    places.removeFirst(count)
-    left = max(0, left - count)
-    leftTotal = max(leftTotal, forgotten)
+    droppedWeight = slots[count - 1].total
+    slots.removeFirst(count)
+    evictedCount = max(0, evictedCount - count)
+    evictedWeight = max(evictedWeight, droppedWeight)
   }
 
   /// Keeps the first `count` slots.
   mutating func truncate(to count: Int) {
-    places.truncate(to: count)
-    appended = places.last?.total ?? forgotten
-    left = min(left, count)
-    leftTotal = min(leftTotal, appended)
+    slots.truncate(to: count)
+    appendedWeight = slots.last?.total ?? droppedWeight
+    evictedCount = min(evictedCount, count)
+    evictedWeight = min(evictedWeight, appendedWeight)
   }
 
-  /// Drops the bodies of the oldest slots before `end`, at most `most` of them, until the rest
-  /// weighs `keep` at most.
-  mutating func leave(before end: Int, keep: Int, most: Int) {
-    let stop = min(end, left + most)
-    while left < stop, held > keep {
-      leftTotal = places[left].leave()
-      left += 1
+  /// Evicts up to `maxCount` of the oldest bodies before `end`, until at most `keep` bytes remain
+  /// in memory.
+  mutating func evict(before end: Int, keep: Int, maxCount: Int) {
+    let stop = min(end, evictedCount + maxCount)
+    while evictedCount < stop, residentWeight > keep {
+      evictedWeight = slots[evictedCount].evict()
+      evictedCount += 1
     }
   }
 
   /// Frees the memory of some dropped slots.
-  mutating func letGo(_ count: Int) { places.letGo(count) }
+  mutating func freeDropped(_ count: Int) { slots.letGo(count) }
 
-  /// The fewest slots before `end` that can go so that those between weigh at most `keep`.
+  /// The smallest offset such that the slots from there to `end` total at most `keep` bytes.
   func start(before end: Int, keep: Int) -> Int {
     var (low, high) = (0, end)
     while low < high {
@@ -103,12 +103,12 @@ struct LogSlots: Sendable {
     return low
   }
 
-  private static func weight(_ slot: HeldSlot) -> Int {
+  private static func weight(_ slot: InMemoryLogSlot) -> Int {
     if case .entry(let entry) = slot { entry.weight } else { 0 }
   }
 }
 
-// Dropped slots are no part of the value.
+// Dropped slots do not affect equality.
 extension LogSlots: Hashable {
   static func == (a: LogSlots, b: LogSlots) -> Bool {
     a.count == b.count && (0..<a.count).allSatisfy { a[$0] == b[$0] }

@@ -13,27 +13,27 @@ public struct RaftLog: Hashable, Sendable {
   private var slots: LogSlots
   /// The log is on disk up to this index, bodies included.
   public private(set) var durable: LogIndex
-  /// Slots whose bodies nobody has filled yet, ascending.
+  /// The indexes of corrupt slots that await repair, in ascending order.
   public private(set) var faulty: [LogIndex]
-  /// Sum of the weights of all entries, and of those whose bodies are in memory.
+  /// The total size of all entries, and of those whose bodies are in memory.
   public var bytes: Int { slots.weight }
-  public var bytesHeld: Int { slots.held }
+  public var bytesHeld: Int { slots.residentWeight }
 
-  private var durability: Durability
+  private var durability: DurabilityTracker
 
-  /// What storage recovered: every slot is on disk.
+  /// Creates the log from slots recovered from disk.
   public init(base: LogPosition, slots: [LogSlot] = []) {
     self.base = base
     self.slots = LogSlots(slots)
     faulty = slots.compactMap {
       if case .faulty(let position) = $0 { position.index } else { nil }
     }
-    durability = Durability(stored: base.index + slots.count)
+    durability = DurabilityTracker(stored: base.index + slots.count)
     durable = base.index
-    measure()
+    updateDurableIndex()
   }
 
-  /// Where the log ends, faulty slots included: what votes compare (§5.4.1).
+  /// The last position, including corrupt slots. Elections compare this position (§5.4.1).
   public var last: LogPosition { slots.last?.position ?? base }
 
   /// The durable end with its term.
@@ -52,26 +52,26 @@ public struct RaftLog: Hashable, Sendable {
   public func holds(_ position: LogPosition) -> Bool { term(at: position.index) == position.term }
 
   /// The slot at `index`, nil outside the kept part.
-  public func slot(at index: LogIndex) -> HeldSlot? {
+  public func slot(at index: LogIndex) -> InMemoryLogSlot? {
     guard index > base.index, index <= last.index else { return nil }
     return slots[offset(of: index)]
   }
 
-  /// What the entry at `index` weighs, wherever its body is; in the log.
+  /// The size of the entry at `index`, even if its body was evicted. `index` must be in the log.
   func weight(at index: LogIndex) -> Int {
     slots.weight(of: offset(of: index)..<offset(of: index) + 1)
   }
 
-  /// Entries from `first` on, as many as fit into `limit` bytes but at least one, up to `through`;
-  /// stops at a slot without a body here. `first` must lie behind the base.
+  /// Returns entries from `first` to `through`, up to `limit` bytes but at least one. Stops at a
+  /// slot whose body is not in memory. `first` must be after the base.
   public func entries(from first: LogIndex, through: LogIndex, limit: Int) -> [Entry] {
     precondition(first > base.index, "RaftLog: \(first) was compacted (base \(base))")
     let end = min(through, last.index)
     guard first <= end else { return [] }
     var taken: [Entry] = []
     var weight = 0
-    for place in offset(of: first)...offset(of: end) {
-      guard case .entry(let entry) = slots[place] else { break }
+    for slotOffset in offset(of: first)...offset(of: end) {
+      guard case .entry(let entry) = slots[slotOffset] else { break }
       weight += entry.weight
       if weight > limit, !taken.isEmpty { break }
       taken.append(entry)
@@ -79,8 +79,8 @@ public struct RaftLog: Hashable, Sendable {
     return taken
   }
 
-  /// The positions from `first` on whose bodies are on the disk alone, as many as one recall may
-  /// bring but at least one; none when the first is another slot.
+  /// The consecutive evicted positions from `first`, up to the limits of one log read but at least
+  /// one. Empty if `first` is not evicted.
   func onDisk(from first: LogIndex, _ limits: Limits) -> [LogPosition] {
     var positions: [LogPosition] = []
     var weight = 0
@@ -94,23 +94,23 @@ public struct RaftLog: Hashable, Sendable {
     return positions
   }
 
-  /// The bodies up to here left memory, except for those that were filled later.
-  var leftThrough: LogIndex { base.index + slots.left }
+  /// Bodies up to this index were evicted from memory, unless they were repaired later.
+  var evictedThrough: LogIndex { base.index + slots.evictedCount }
 
-  /// Drops the oldest bodies from memory, up to `index` at most, until the rest weighs `keep`; a
-  /// bounded number at a time. Only durable ones, so that a `Recall` finds them.
-  mutating func leave(through index: LogIndex, keep: Int) {
+  /// Evicts a bounded number of the oldest bodies, up to `index`, until `keep` bytes remain. Only
+  /// durable bodies are evicted, so they can be read back.
+  mutating func evict(through index: LogIndex, keep: Int) {
     let end = min(index, durable)
     guard end > base.index else { return }
-    slots.leave(before: offset(of: end) + 1, keep: keep, most: Limits.freedEachStep)
+    slots.evict(before: offset(of: end) + 1, keep: keep, maxCount: Limits.freedEachStep)
   }
 
-  /// Adds entries behind the end and returns the write that makes them durable.
+  /// Appends entries and returns the write that makes them durable.
   public mutating func append(_ entries: [Entry]) -> LogWrite {
     precondition(
       entries.first?.index == last.index.next,
       "RaftLog: append of \(String(describing: entries.first?.position)) behind \(last)")
-    for entry in entries { slots.append(HeldSlot.entry(entry)) }
+    for entry in entries { slots.append(InMemoryLogSlot.entry(entry)) }
     return durability.begin(.append(entries))
   }
 
@@ -122,8 +122,8 @@ public struct RaftLog: Hashable, Sendable {
     }
     slots.truncate(to: offset(of: first.index))
     faulty.removeAll { $0 >= first.index }
-    durability.forget(from: first.index)
-    measure()
+    durability.invalidate(from: first.index)
+    updateDurableIndex()
     return append(entries)
   }
 
@@ -132,17 +132,17 @@ public struct RaftLog: Hashable, Sendable {
   mutating func abandon(from index: LogIndex) {
     slots.truncate(to: offset(of: index))
     faulty.removeAll { $0 >= index }
-    durability.forget(from: index)
-    measure()
+    durability.invalidate(from: index)
+    updateDurableIndex()
   }
 
-  /// Gives faulty slots their bodies back.
+  /// Repairs corrupt slots with the given entries.
   public mutating func fill(_ entries: [Entry]) -> LogWrite {
     for entry in entries {
-      let place = offset(of: entry.index)
+      let slotOffset = offset(of: entry.index)
       precondition(
-        slots[place] == .faulty(entry.position), "RaftLog: \(entry.position) is not faulty")
-      slots.fill(entry, at: place)
+        slots[slotOffset] == .faulty(entry.position), "RaftLog: \(entry.position) is not faulty")
+      slots.fill(entry, at: slotOffset)
       faulty.removeAll { $0 == entry.index }
     }
     return durability.begin(.fill(entries))
@@ -154,37 +154,38 @@ public struct RaftLog: Hashable, Sendable {
     slots.removeFirst(slots.count)
     faulty = []
     let write = durability.begin(.reset(snapshot))
-    measure()
+    updateDurableIndex()
     return write
   }
 
-  /// Storage's answer about a write and all before it.
+  /// Records that a write and all earlier writes are durable.
   public mutating func completed(_ completion: LogCompletion) {
     durability.complete(completion)
-    measure()
+    updateDurableIndex()
   }
 
-  /// Whether storage still works on some write: then its answer is yet to come.
+  /// Whether any log write is still in flight.
   public var isWriting: Bool { durability.isWriting }
 
-  /// Drops everything up to `index`, which must be in the log. `letGo` frees the memory.
+  /// Drops all entries up to `index`, which must be in the log. `freeDropped` frees the memory
+  /// later.
   public mutating func compact(through index: LogIndex) {
     guard index > base.index, let term = term(at: index) else { return }
     slots.removeFirst(offset(of: index) + 1)
     base = LogPosition(term: term, index: index)
     faulty.removeAll { $0 <= index }
     durability.compact(through: index)
-    measure()
+    updateDurableIndex()
   }
 
   /// Frees the memory of a bounded number of dropped entries; to free all at once would take too
   /// long.
-  mutating func letGo() { slots.letGo(Limits.freedEachStep) }
+  mutating func freeDropped() { slots.freeDropped(Limits.freedEachStep) }
 
   /// Dropped entries whose memory is not freed yet.
-  var waiting: Int { slots.waiting }
+  var unfreedCount: Int { slots.unfreedCount }
 
-  /// The index up to which the log can go so that at most `keep` bytes before `index` stay.
+  /// The index to compact through in order to retain at most `keep` bytes before `index`.
   public func tailStart(before index: LogIndex, keep: Int) -> LogIndex {
     let end = min(index, last.index)
     guard end > base.index else { return end }
@@ -203,7 +204,7 @@ public struct RaftLog: Hashable, Sendable {
 
   private func offset(of index: LogIndex) -> Int { index.distance(from: base.index) - 1 }
 
-  private mutating func measure() {
+  private mutating func updateDurableIndex() {
     durable = durability.stored
     for first in [faulty.first, durability.firstFilling] {
       if let first { durable = min(durable, first.previous) }

@@ -15,10 +15,10 @@ struct LivenessProbe: Hashable, Sendable {
   let deadline: Instant
 }
 
-/// An operator's change that waits for its probe.
-struct PendingChange: Hashable, Sendable {
+/// A membership change that is waiting for its liveness probe.
+struct PendingMembershipChange: Hashable, Sendable {
   let next: Membership
-  let ticket: Ticket
+  let requestID: RequestID
   let probe: LivenessProbe
 }
 
@@ -42,7 +42,7 @@ extension RaftNode {
   /// Whether the members that have passed `probe` are a quorum of `next`.
   func hasLiveQuorum(_ next: Membership, by probe: LivenessProbe) -> Bool {
     guard now < probe.deadline else { return false }
-    // Nothing is known of a member at its new address.
+    // A moved voter does not count, because its new address is untested.
     let moved = movedVoters(in: next)
     return Quorum.tally(in: next) { !moved.contains($0) && hasPassed($0, probe) } == .won
   }
@@ -54,11 +54,12 @@ extension RaftNode {
 
   private func hasPassed(_ member: NodeID, _ probe: LivenessProbe) -> Bool {
     guard member != id else { return log.durable >= probe.commit }
-    // A member that was met on another disk is not the voter that the configuration names.
-    guard disks[member] == nil, let progress = role.leadership?.progress[member] else {
+    // A member with a different disk incarnation is not the voter that the configuration lists.
+    guard changedDisks[member] == nil, let progress = role.leadership?.progress[member] else {
       return false
     }
-    return progress.round >= probe.round && progress.match >= probe.commit && !progress.isUnproven
+    return progress.round >= probe.round && progress.match >= probe.commit
+      && !progress.isUnconfirmed
   }
 
   private func movedVoters(in next: Membership) -> [NodeID] {

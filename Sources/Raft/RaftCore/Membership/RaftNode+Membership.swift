@@ -1,51 +1,51 @@
 internal import Determinism
 internal import RaftTypes
 
-// How the configuration changes (§6; dissertation §4): one step at a time, each committed before
-// the next. The leader takes every following step by itself. A step that changes who decides waits
-// for a `LivenessProbe`.
+// Configuration changes (§6; dissertation §4). Each step is committed before the next, and the
+// leader takes the follow-up steps automatically. A step that changes the voters waits for a
+// `LivenessProbe`.
 extension RaftNode {
-  mutating func change(_ change: MembershipChange, _ ticket: Ticket) {
-    do throws(MembershipRefusal) {
+  mutating func change(_ change: MembershipChange, _ requestID: RequestID) {
+    do throws(MembershipRejection) {
       guard isLeader else { throw .notLeader }
       guard mayReconfigure, let membership, !membership.isJoint,
         role.leadership?.pendingChange == nil
       else { throw .changeUnderWay }
-      let next = try membership.stepping(by: change)
-      guard needsProbe(next) else { return reconfigure(next, ticket) }
-      let pending = PendingChange(next: next, ticket: ticket, probe: beginProbe())
+      let next = try membership.applying(by: change)
+      guard needsProbe(next) else { return reconfigure(next, requestID) }
+      let pending = PendingMembershipChange(next: next, requestID: requestID, probe: beginProbe())
       role.leadership?.pendingChange = pending
     } catch {
-      effects.refusedChanges.append(RefusedChange(ticket: ticket, reason: error))
+      effects.refusedChanges.append(RejectedMembershipChange(ticket: requestID, reason: error))
     }
   }
 
-  /// No other configuration is appended while a change is pending, so it still follows the one in
-  /// force.
-  private mutating func advance(_ pending: PendingChange) {
+  /// No other configuration is appended while a change is pending, so the change is still based on
+  /// the current one.
+  private mutating func advance(_ pending: PendingMembershipChange) {
     guard mayReconfigure else { return rejectPendingChange(.changeUnderWay) }
     if hasLiveQuorum(pending.next, by: pending.probe) {
       role.leadership?.pendingChange = nil
-      reconfigure(pending.next, pending.ticket)
+      reconfigure(pending.next, pending.requestID)
     } else if now >= pending.probe.deadline {
       let unavailable = unavailableVoters(of: pending.next, by: pending.probe)
       rejectPendingChange(.wouldLoseQuorum(unavailable: unavailable))
     }
   }
 
-  mutating func rejectPendingChange(_ reason: MembershipRefusal) {
+  mutating func rejectPendingChange(_ reason: MembershipRejection) {
     guard let pending = role.leadership?.pendingChange else { return }
     role.leadership?.pendingChange = nil
-    effects.refusedChanges.append(RefusedChange(ticket: pending.ticket, reason: reason))
+    effects.refusedChanges.append(
+      RejectedMembershipChange(ticket: pending.requestID, reason: reason))
   }
 
-  /// A connection shows on which disk `peer` is now. Only a leader uses that, and only when the
-  /// configuration names another disk. Refused connections are tried again, so it will hear of it
-  /// again.
-  mutating func meet(_ peer: NodeID, on disk: DiskIncarnation) {
+  /// Records the disk incarnation from a peer's handshake if it differs from the configuration.
+  /// Only the leader does this; rejected connections are retried, so a future leader sees it too.
+  mutating func recordPeerDisk(_ peer: NodeID, on disk: DiskIncarnation) {
     guard isLeader else { return }
     let isKnown = membership?.members[peer]?.incarnation == disk
-    disks[peer] = isKnown ? nil : disk
+    changedDisks[peer] = isKnown ? nil : disk
   }
 
   /// Whether a configuration may be appended: the one in force is committed, and so is an entry of
@@ -58,27 +58,27 @@ extension RaftNode {
     return index <= commit && leadership.termStart <= commit
   }
 
-  /// The next step of a change that is under way, whoever began it (pitfall 27).
+  /// Takes the next step of a membership change, even if an earlier leader started it (pitfall 27).
   mutating func advanceMembership() {
-    guard role.isTransitional || !disks.isEmpty else { return }
+    guard role.isTransitional || !changedDisks.isEmpty else { return }
     if let pending = role.leadership?.pendingChange { return advance(pending) }
     guard mayReconfigure, let membership else { return }
     // A majority of the incoming voters has just committed the joint configuration.
     if membership.isJoint { return reconfigure(membership.leavingJoint) }
-    for (peer, disk) in disks {
-      if let next = membership.renewing(peer, on: disk) {
+    for (peer, disk) in changedDisks {
+      if let next = membership.replacingDisk(peer, on: disk) {
         if mayStep(to: next, for: peer) { reconfigure(next) }
         return
       }
-      // The configuration has this disk now, or no such member: forget it, so that it does not
-      // count as news later.
-      disks[peer] = nil
+      // The disk is now registered or the member was removed. Drop the record so that it cannot
+      // trigger a change later.
+      changedDisks[peer] = nil
     }
-    for member in membership.prospects {
-      // A learner that has caught up is not judged again while the probe for its promotion runs.
+    for member in membership.pendingVoters {
+      // A learner that has caught up is not re-evaluated while its promotion probe runs.
       let next =
         probe(for: member.id) == nil
-        ? judge(member, in: membership) : membership.promoting(member.id)
+        ? evaluateCatchUp(member, in: membership) : membership.promoting(member.id)
       if let next, mayStep(to: next, for: member.id) { return reconfigure(next) }
     }
   }
@@ -96,28 +96,29 @@ extension RaftNode {
     role.leadership?.probes[member].flatMap { now < $0.deadline ? $0 : nil }
   }
 
-  private mutating func judge(_ member: Member, in membership: Membership) -> Membership? {
+  private mutating func evaluateCatchUp(_ member: Member, in membership: Membership) -> Membership?
+  {
     guard case .leader(let leadership) = role, let progress = leadership.progress[member.id]
     else { return nil }
     var catchUp =
-      leadership.catchUps[member.id] ?? CatchUp(target: log.last.index, at: now)
-    let verdict = catchUp.judge(progress, last: log.last.index, at: now, settings)
+      leadership.catchUps[member.id] ?? LearnerCatchUp(target: log.last.index, at: now)
+    let status = catchUp.evaluate(progress, last: log.last.index, at: now, settings)
     role.leadership?.catchUps[member.id] = catchUp
-    switch (verdict, member.prospect) {
-    case (.underWay, _), (_, .none), (_, .leaving): return nil
+    switch (status, member.prospect) {
+    case (.inProgress, _), (_, .none), (_, .leaving): return nil
     case (.caughtUp, .trial), (.caughtUp, .promotion): return membership.promoting(member.id)
-    case (.hopeless, .trial): return membership.without(member.id)
-    case (.hopeless, .promotion):
+    case (.failed, .trial): return membership.without(member.id)
+    case (.failed, .promotion):
       role.leadership?.catchUps[member.id] = nil
       return nil
     }
   }
 
-  private mutating func reconfigure(_ next: Membership, _ ticket: Ticket? = nil) {
+  private mutating func reconfigure(_ next: Membership, _ requestID: RequestID? = nil) {
     role.leadership?.probes = SortedMap()
-    appendOwn(
-      [Proposal(ticket: ticket ?? 0, payload: .membership(next))], logTime,
-      announce: ticket != nil)
+    appendAsLeader(
+      [Proposal(ticket: requestID ?? 0, payload: .membership(next))], logTime,
+      announce: requestID != nil)
   }
 
   /// A leader that is no voter of a committed configuration steps down (dissertation §4.2.2). It
@@ -132,6 +133,6 @@ extension RaftNode {
       effects.relinquish = true
       send(.timeoutNow(TimeoutNow(lastLog: log.last)), to: successor)
     }
-    follow(nil, in: term)
+    becomeFollower(nil, in: term)
   }
 }

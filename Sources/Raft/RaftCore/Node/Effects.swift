@@ -3,18 +3,17 @@ public import RaftTypes
 
 /// A change of the log that storage must make, in order.
 public struct LogWrite: Hashable, Sendable {
-  /// What storage must do.
-  /// What becomes of the log.
+  /// The operation that storage must perform on the log.
   public enum Change: Hashable, Sendable {
     /// Entries in order; they replace everything from the first one's index on.
     case append([Entry])
     /// Bodies for slots that storage reported as faulty; nothing else changes.
     case fill([Entry])
-    /// The whole log goes; it starts again behind this snapshot.
+    /// Discards the whole log and restarts it after this snapshot.
     case reset(SnapshotDescriptor)
   }
 
-  /// Grows by one with every write of this node's life.
+  /// Increases by one with every write since the process started.
   public let sequence: UInt64
   public let change: Change
 
@@ -24,7 +23,7 @@ public struct LogWrite: Hashable, Sendable {
   }
 }
 
-/// "Send this member the snapshot at `position`, from this byte on": one window of chunks.
+/// A request to send a member one window of snapshot chunks, starting at `offset`.
 public struct SnapshotSend: Hashable, Sendable {
   public let to: NodeID
   public let snapshot: SnapshotDescriptor
@@ -37,22 +36,21 @@ public struct SnapshotSend: Hashable, Sendable {
   }
 }
 
-/// "Read these entries from the log's files": their bodies are not in memory, and somebody needs
-/// them.
-public struct Recall: Hashable, Sendable {
-  /// Whom they are for.
+/// A request to read entries that were evicted from memory back from the log files.
+public struct LogReadRequest: Hashable, Sendable {
+  /// The consumer of the entries being read.
   public enum Purpose: Hashable, Sendable {
     /// A follower that lags.
     case replication(to: NodeID)
-    /// A member whose own copies rotted.
+    /// A member whose own copies are corrupt.
     case repair(of: NodeID)
     /// This node's state machine, which continues from an older state.
     case application
   }
 
   public let purpose: Purpose
-  /// Ascending, at least one. A position names one entry for ever (§5.3), so other entries of these
-  /// indexes in the files are void.
+  /// The positions to read, ascending and non-empty. Stored entries with the same index but a
+  /// different term must be ignored (§5.3).
   public let positions: [LogPosition]
 
   public init(_ purpose: Purpose, _ positions: [LogPosition]) {
@@ -61,19 +59,19 @@ public struct Recall: Hashable, Sendable {
   }
 }
 
-/// Where a proposal of this node went.
-public struct Appended: Hashable, Sendable {
-  public let ticket: Ticket
+/// The log position assigned to a local proposal.
+public struct AppendedProposal: Hashable, Sendable {
+  public let ticket: RequestID
   public let position: LogPosition
 
-  public init(ticket: Ticket, position: LogPosition) {
+  public init(ticket: RequestID, position: LogPosition) {
     self.ticket = ticket
     self.position = position
   }
 }
 
-/// Why the core could not take a proposal or a read now. Neither had any effect.
-public enum Refusal: Hashable, Sendable {
+/// The reason a proposal or read was rejected. A rejected request has no effect.
+public enum RejectionReason: Hashable, Sendable {
   /// This node does not lead, or stopped leading before the request entered the log or was
   /// confirmed.
   case notLeader
@@ -81,24 +79,24 @@ public enum Refusal: Hashable, Sendable {
   case overloaded
 }
 
-/// A proposal or read that was not taken.
-public struct Refused: Hashable, Sendable {
-  public let ticket: Ticket
-  public let reason: Refusal
+/// A rejected proposal or read.
+public struct RejectedRequest: Hashable, Sendable {
+  public let ticket: RequestID
+  public let reason: RejectionReason
 
-  public init(ticket: Ticket, reason: Refusal) {
+  public init(ticket: RequestID, reason: RejectionReason) {
     self.ticket = ticket
     self.reason = reason
   }
 }
 
-/// What a read may now be answered from.
+/// A read whose read index has been confirmed.
 public struct ReadReady: Hashable, Sendable {
-  public let ticket: Ticket
+  public let ticket: RequestID
   /// Answer once the state machine has applied this index.
   public let index: LogIndex
 
-  public init(ticket: Ticket, index: LogIndex) {
+  public init(ticket: RequestID, index: LogIndex) {
     self.ticket = ticket
     self.index = index
   }
@@ -108,40 +106,40 @@ public struct ReadReady: Hashable, Sendable {
 public enum TransferOutcome: Hashable, Sendable {
   /// The target was told to start its election; this node follows.
   case handedOver(to: NodeID)
-  /// The target was told, and nothing was heard of its election in time, so this node campaigns
-  /// itself. Nobody knows yet who will lead.
+  /// The target did not start its election in time, so this node campaigns itself. The next leader
+  /// is not yet known.
   case unanswered(by: NodeID)
-  /// The target did not catch up in time, or is no voter; this node leads on.
+  /// The target did not catch up in time or is not a voter. This node remains leader.
   case abandoned
   /// This node does not lead.
   case notLeader
 }
 
-/// A change of the membership that was not begun.
-public struct RefusedChange: Hashable, Sendable {
-  public let ticket: Ticket
-  public let reason: MembershipRefusal
+/// A rejected membership change and the reason.
+public struct RejectedMembershipChange: Hashable, Sendable {
+  public let ticket: RequestID
+  public let reason: MembershipRejection
 
-  public init(ticket: Ticket, reason: MembershipRefusal) {
+  public init(ticket: RequestID, reason: MembershipRejection) {
     self.ticket = ticket
     self.reason = reason
   }
 }
 
-/// The state's hash at a mark, at this node and at a quorum: they differ.
-public struct Quarantine: Hashable, Sendable {
-  public let found: StateMark
-  public let agreed: StateMark
+/// A difference between this node's state hash and the quorum's at a snapshot mark.
+public struct StateHashMismatch: Hashable, Sendable {
+  public let found: StateChecksum
+  public let agreed: StateChecksum
 
-  public init(found: StateMark, agreed: StateMark) {
+  public init(found: StateChecksum, agreed: StateChecksum) {
     self.found = found
     self.agreed = agreed
   }
 }
 
 /// A disk that holds less than it acknowledged.
-public struct OldCopy: Hashable, Sendable {
-  /// Its log once reached at least this far, and a leader counted on it.
+public struct RolledBackDisk: Hashable, Sendable {
+  /// The index that this node previously acknowledged to a leader.
   public let acknowledged: LogIndex
   /// Where the log ends now.
   public let end: LogIndex
@@ -152,17 +150,19 @@ public struct OldCopy: Hashable, Sendable {
   }
 }
 
-/// What must now be done. The slots of this and of `Seldom` are honoured in this order: relinquish,
-/// ballot, log writes, messages, after ballot, install, appended, committed, refused proposals,
-/// quarantine, refused changes, reads ready, and the rest as it stands in `Seldom`.
+/// The actions that the caller must perform after a step, in this order: `relinquish`, `ballot`,
+/// `logWrites`, `messages`, `afterBallot`, `install`, `appended`, `committed`, `refusedProposals`,
+/// `quarantine`, `refusedChanges`, `readsReady`, then the remaining `RareEffects` in declaration
+/// order.
 @dynamicMemberLookup
 public struct Effects: Hashable, Sendable {
-  /// The lease and the address must be given up before anything below is done. Late: two holders.
+  /// Release the lease and the virtual IP before any other effect. Otherwise two nodes could hold
+  /// them at once.
   public var relinquish = false
 
-  /// Must become durable before `afterBallot` leaves. Late or lost: a second vote in one term
-  /// (pitfall 2).
-  public var ballot: Ballot?
+  /// The hard state to persist before sending `afterBallot`. Otherwise the node could vote twice in
+  /// one term (pitfall 2).
+  public var ballot: HardState?
 
   /// Must become durable in this order; each is answered by `Input.logDurable`. Acknowledgements
   /// follow from that answer, so a lost write costs progress, never safety.
@@ -172,28 +172,28 @@ public struct Effects: Hashable, Sendable {
   /// its own disk (dissertation §10.2.1).
   public var messages: [Envelope] = []
 
-  /// Proposals that entered the log, in order; their fate is known when their position commits.
-  public var appended: [Appended] = []
+  /// Proposals appended to the log, in order. Each outcome is known once its index is committed.
+  public var appended: [AppendedProposal] = []
 
-  /// Apply in order. Late: reads wait.
+  /// Committed entries to apply in order. A delay only stalls reads.
   public var committed: [Entry] = []
 
   /// Reads that may be answered once the index is applied.
   public var readsReady: [ReadReady] = []
-  /// How many of them rest on a lease.
+  /// The number of `readsReady` confirmed by the leader lease.
   public var leaseReads = 0
 
-  /// What hardly a turn has, behind one reference: every turn makes effects, moves them and lets go
-  /// of each slot by itself. Nil: there is nothing of it.
-  public private(set) var seldom: Shared<Seldom>?
+  /// Infrequent effects, or nil if there are none. Boxed so that a typical step does not pay to
+  /// create, move and release each field.
+  public private(set) var seldom: CopyOnWriteBox<RareEffects>?
 
   public init() {}
 
-  /// The slots of `Seldom` as if they stood here.
-  public subscript<Slot>(dynamicMember slot: WritableKeyPath<Seldom, Slot>) -> Slot {
-    get { seldom?[dynamicMember: slot] ?? Seldom()[keyPath: slot] }
+  /// Exposes the fields of `RareEffects` directly.
+  public subscript<Slot>(dynamicMember slot: WritableKeyPath<RareEffects, Slot>) -> Slot {
+    get { seldom?[dynamicMember: slot] ?? RareEffects()[keyPath: slot] }
     _modify {
-      var changed = seldom.take() ?? Shared(Seldom())
+      var changed = seldom.take() ?? CopyOnWriteBox(RareEffects())
       defer { seldom = changed }
       yield &changed[dynamicMember: slot]
     }
@@ -201,49 +201,47 @@ public struct Effects: Hashable, Sendable {
 }
 
 extension Effects {
-  /// What hardly a turn has, in the order of `Effects`.
-  public struct Seldom: Hashable, Sendable {
-    /// May leave only once `ballot` (of this step, or of the latest step that had one) is durable:
-    /// votes, and whatever is said in a term not yet on disk.
+  /// Effects that few steps produce. See `Effects` for the processing order.
+  public struct RareEffects: Hashable, Sendable {
+    /// Messages to send only once the latest hard state is durable: votes, and all messages of a
+    /// term that is not yet on disk.
     public var afterBallot: [Envelope] = []
 
     /// Replace the state machine by this received snapshot before applying `committed`.
     public var install: SnapshotDescriptor?
 
-    public var refusedProposals: [Refused] = []
-    /// The state machine is wrong: nothing may be read from it any more. Late: wrong answers.
-    public var quarantine: Quarantine?
-    /// Changes of the membership that were not begun.
-    public var refusedChanges: [RefusedChange] = []
-    public var refusedReads: [Refused] = []
+    public var refusedProposals: [RejectedRequest] = []
+    /// The state machine has diverged. Reads must stop immediately, or they may return wrong data.
+    public var quarantine: StateHashMismatch?
+    public var refusedChanges: [RejectedMembershipChange] = []
+    public var refusedReads: [RejectedRequest] = []
 
-    /// Store a piece of the leader's snapshot; answered by `chunkStored`, at the end by
+    /// Snapshot chunks to store. Report each with `chunkStored`, and the complete snapshot with
     /// `snapshotReceived`.
     public var chunks: [SnapshotChunk] = []
-    /// Send pieces of this node's snapshot.
+    /// Chunks of this node's snapshot to send to followers.
     public var snapshotSends: [SnapshotSend] = []
-    /// Read entries back from the log's files; each is answered by `Input.recalled`. Late: whoever
-    /// they are for waits.
-    public var recalls: [Recall] = []
+    /// Entries to read back from the log files. Report each result with `Input.recalled`. A delay
+    /// affects only progress.
+    public var recalls: [LogReadRequest] = []
     /// Entries from other nodes whose records on this disk are damaged: write them again.
     public var restored: [Entry] = []
-    /// The log up to here is no longer needed in memory or by any follower. Late: disk space.
+    /// The log may be compacted through this index. A delay only costs disk space.
     public var compactThrough: LogIndex?
 
     /// A follower's state is lost or wrong, and this leader's newest snapshot may be too old: take
     /// one soon.
     public var stateWanted = false
-    /// A follower lacks entries that cannot be read any more: take a snapshot at once, without
-    /// waiting for a mark. Without that follower there may be no quorum to commit one.
+    /// A follower needs entries that are no longer readable. Take a snapshot immediately, because
+    /// without that follower there may be no quorum to commit a snapshot mark.
     public var snapshotWanted = false
     public var transfer: TransferOutcome?
-    /// At this mark no quorum has equal states: nobody knows which is right, and the cluster must
-    /// stop.
+    /// The snapshot mark at which no quorum agrees on the state hash. The correct state is unknown,
+    /// so the cluster must stop.
     public var divergence: LogIndex?
-    /// This disk is older than what it promised: the node must end, and begin again under a new
-    /// incarnation of its disk, as one that lost its ballot does. Late: it votes for nobody
-    /// meanwhile.
-    public var oldCopy: OldCopy?
+    /// The disk has lost acknowledged entries. The node must exit and restart with a new disk
+    /// incarnation, as after losing its hard state. It grants no votes in the meantime.
+    public var oldCopy: RolledBackDisk?
 
     init() {}
   }

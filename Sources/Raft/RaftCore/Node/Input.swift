@@ -3,25 +3,25 @@ public import RaftTypes
 
 /// Names one proposal or read of this node's own clients; chosen by the caller, never reused while
 /// pending.
-public typealias Ticket = UInt64
+public typealias RequestID = UInt64
 
 /// A write that the caller wants in the log.
 public struct Proposal: Hashable, Sendable {
-  public let ticket: Ticket
+  public let ticket: RequestID
   public let payload: Payload
 
-  public init(ticket: Ticket, payload: Payload) {
+  public init(ticket: RequestID, payload: Payload) {
     self.ticket = ticket
     self.payload = payload
   }
 }
 
-/// "The log is durable up to here": the answer to the log write of the same sequence.
+/// Reports that the log write with the given sequence number is durable.
 public struct LogCompletion: Hashable, Sendable {
   /// `LogWrite.sequence` of the last write that the sync covered.
   public let sequence: UInt64
-  /// Where that write ended. Term and index: the index alone could by now belong to another entry
-  /// (pitfall 13).
+  /// The last position written. Includes the term, because the index may since have been
+  /// overwritten (pitfall 13).
   public let position: LogPosition
 
   public init(sequence: UInt64, position: LogPosition) {
@@ -30,49 +30,47 @@ public struct LogCompletion: Hashable, Sendable {
   }
 }
 
-/// Something that happened. It reaches the node with the instant at which it did.
+/// An event that drives the Raft node. It is passed in with the time at which it occurred.
 public enum Input: Hashable, Sendable {
   /// A message of another member.
   case received(Envelope)
   /// Writes of clients, and the wall clock for their entries' log time.
   case propose([Proposal], LogTime)
   /// Linearizable reads of this node's own clients.
-  case read([Ticket])
-  /// The same, for clients that trust clocks to drift no more than `TimeSpan.shortened` allows: a
-  /// quorum's promises may replace the round.
-  case readByLease([Ticket])
+  case read([RequestID])
+  /// Linearizable reads that may use the leader lease instead of a heartbeat round. Assumes that
+  /// clock drift stays within the bound of `TimeSpan.shortened`.
+  case readByLease([RequestID])
   /// `nextDeadline` may have passed; harmless when it has not.
   case timePassed
   case logDurable(LogCompletion)
-  /// The ballot was written and synced.
-  case ballotDurable(Ballot)
-  /// The state machine of this node wrote a snapshot, durably: the log before it may go.
+  /// The hard state was written and synced.
+  case ballotDurable(HardState)
+  /// A local snapshot is durable, so the log before it may be compacted.
   case snapshotTaken(SnapshotDescriptor)
-  /// So many bytes of a snapshot offered by the leader are stored here.
+  /// Reports how many bytes of the leader's snapshot have been stored.
   case chunkStored(LogPosition, received: UInt64)
   /// A snapshot offered by the leader is complete, verified and durable here, and ready to be
   /// installed.
   case snapshotReceived(SnapshotDescriptor)
-  /// The answer to a recall: those of its entries that could be read, ascending.
-  case recalled(Recall, [Entry])
-  /// The records of these entries rotted at rest on this node's disk, and their bodies are not in
-  /// memory.
+  /// The result of a log read: the readable entries, in ascending order.
+  case recalled(LogReadRequest, [Entry])
+  /// These entries are corrupt on disk and have no copy in memory.
   case rotted([LogPosition])
-  /// An operator, or this node's own shutdown, wants another leader; nil: the best follower. To
-  /// itself: the leader begins the next term.
+  /// Requests a leadership transfer. Nil selects the best follower. A transfer to the leader itself
+  /// starts a new term.
   case transfer(to: NodeID?)
-  /// An operator wants another membership. Its first configuration is announced and committed like
-  /// a proposal of this ticket. One that changes the voters is first held for a round of
-  /// heartbeats, and rejected unless a quorum of the new voters answers.
-  case changeMembership(MembershipChange, Ticket)
-  /// A connection to this peer shows on which disk it runs.
+  /// Requests a membership change. Its first configuration is reported and committed like a
+  /// proposal with this request ID. A change of voters first waits for a heartbeat round, and is
+  /// rejected unless a quorum of the new voters responds.
+  case changeMembership(MembershipChange, RequestID)
+  /// Reports the disk incarnation from a peer's handshake.
   case peerDisk(NodeID, DiskIncarnation)
   /// The connection to a peer broke: what was in flight to it may be lost.
   case peerReset(NodeID)
   /// The connection from this peer was closed by the peer's own kernel, after all its messages were
   /// delivered.
   case connectionLost(NodeID)
-  /// What the state machine has applied, and its hash at the newest mark; travels in
-  /// acknowledgements.
-  case applied(LogIndex, mark: StateMark?)
+  /// Reports the applied index and the latest state checksum, which are sent in heartbeat replies.
+  case applied(LogIndex, mark: StateChecksum?)
 }

@@ -1,15 +1,14 @@
-/// Everything in the core that could grow without bound, and why it does not.
+/// Resource limits of the Raft core.
 public struct Limits: Hashable, Sendable {
   /// Entry bytes in one Append. 1 MiB leaves a 1 Gbit/s link in 8 ms, less than the fastest
   /// profile's heartbeat, so a heartbeat behind a batch is not late (dissertation §10.2.2).
   public var appendBytes = 1 << 20
-  /// Entry bytes that are sent to one follower in one turn; the rest follows in later turns. A
-  /// whole window of 8 MiB at once takes the leader's loop 20 to 50 ms.
+  /// Maximum entry bytes sent to one follower per event-loop iteration. Sending a full 8 MiB window
+  /// at once blocks the leader's loop for 20 to 50 ms.
   public var turnBytes = 1 << 20
-  /// The same for entries that are committed already, or twice what the log grew by in that turn if
-  /// that is more. Nobody waits for these entries, but other requests wait behind them in the loops
-  /// of leader and follower: with 256 KiB, puts at half of the full load have a p99 of 31 ms
-  /// meanwhile.
+  /// Maximum bytes of already committed entries sent to a lagging follower per iteration, or twice
+  /// the log's growth in that iteration if greater. Catch-up traffic delays other requests on both
+  /// nodes: with 256 KiB, puts at half load have a p99 of 31 ms.
   public var turnBytesBehind = 32 << 10
   /// Appends in flight to one follower: covers a round trip of several group commits on each side.
   public var appendsInFlight = 64
@@ -26,7 +25,7 @@ public struct Limits: Hashable, Sendable {
   public var bodyBytes = 32 << 20
   /// Entry bytes that are read back from the disk at once, for one follower: half of its window.
   public var recallBytes = 4 << 20
-  /// The same in entries, because a recall handles all of its entries in one step.
+  /// Maximum entries per log read, because all of them are processed in one step.
   public var recallEntries = 4096
   /// Entry bytes the leader keeps while a follower receives a snapshot, so that it need not get
   /// another.

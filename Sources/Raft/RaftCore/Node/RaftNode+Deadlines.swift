@@ -1,36 +1,43 @@
 public import Determinism
 internal import RaftTypes
 
-// Time is data: deadlines go out, and come back as the `now` of any input.
+// The core has no clock. It publishes its next deadline and receives the current time with each
+// input.
 extension RaftNode {
-  /// When this node wants to be stepped again, at the latest. Step with `.timePassed` then.
+  /// The latest time at which the caller must step this node with `.timePassed`.
   public var nextDeadline: Instant {
     switch role {
     case .follower(let follower):
-      let oldest = follower.asked.values.first
-      let answer = oldest.map { $0.since + settings.electionLeast } ?? .distantFuture
+      let oldest = follower.forwardedReads.values.first
+      let response = oldest.map { $0.since + settings.electionLeast } ?? .distantFuture
       let isWaiting = mayCampaign || wantsRepair || follower.leader != nil
-      return min(answer, isWaiting ? follower.deadline : .distantFuture)
+      return min(response, isWaiting ? follower.deadline : .distantFuture)
     case .preCandidate(let campaign), .candidate(let campaign): return campaign.deadline
     case .leader(let leadership):
       return min(leadership.heartbeatDue(settings), leadership.transfer.deadline)
     }
   }
 
-  mutating func passDeadlines() {
+  mutating func handleDeadlines() {
     switch role {
     case .follower(let follower):
-      giveUpOldQuestions(follower)
+      expireForwardedReads(follower)
       if now >= follower.deadline {
-        if mayCampaign { rehearse() } else if wantsRepair { askForRepair() } else { forgetLeader() }
+        if mayCampaign {
+          startPreVote()
+        } else if wantsRepair {
+          startRepair()
+        } else {
+          forgetLeader()
+        }
       }
     case .preCandidate(let campaign), .candidate(let campaign):
-      if now >= campaign.deadline { rehearse() }
+      if now >= campaign.deadline { startPreVote() }
     case .leader(let leadership):
       if now >= leadership.transfer.deadline { transferTimedOut() }
       if isLeader, now >= leadership.checkedAt + settings.heartbeat { checkQuorum() }
       if isLeader, now >= leadership.heartbeatDue(settings) {
-        settleDispute(leadership)
+        checkConflictTimeout(leadership)
         beginRound()
       }
     }
@@ -47,18 +54,18 @@ extension RaftNode {
       return leadership.progress[voter]?.contact ?? leadership.since
     }
     role.leadership?.checkedAt = now
-    keepPace()
-    if now >= contact + settings.electionMost { follow(nil, in: term) }
+    updateLagThreshold()
+    if now >= contact + settings.electionMost { becomeFollower(nil, in: term) }
   }
 
-  /// A learner does not campaign when its leader falls silent. But it must not go on naming it.
+  /// Clears the known leader after a timeout on a node that cannot campaign, such as a learner.
   private mutating func forgetLeader() {
     guard role.follower?.leader != nil else { return }
-    follow(nil, in: term)
+    becomeFollower(nil, in: term)
   }
 }
 
-extension Shared<Leadership> {
+extension CopyOnWriteBox<LeaderState> {
   func heartbeatDue(_ settings: Settings) -> Instant {
     (self.rounds.newestSentAt ?? self.since) + settings.heartbeat
   }
@@ -68,7 +75,7 @@ extension TransferState {
   var deadline: Instant {
     switch self {
     case .none: .distantFuture
-    case .catchingUp(_, let deadline, _), .parting(_, let deadline, _),
+    case .catchingUp(_, let deadline, _), .releasingAddress(_, let deadline, _),
       .handedOver(_, let deadline, _):
       deadline
     }

@@ -1,30 +1,30 @@
 public import Determinism
 public import RaftTypes
 
-/// What a node is in its term; each case owns what only it needs (§5.1).
+/// A node's Raft role and the state specific to that role (§5.1).
 public enum Role: Hashable, Sendable {
   case follower(Follower)
   case preCandidate(Campaign)
   case candidate(Campaign)
-  case leader(Shared<Leadership>)
+  case leader(CopyOnWriteBox<LeaderState>)
 }
 
 /// A follower, or a learner.
 public struct Follower: Hashable, Sendable {
-  /// The leader of this term, once it has been heard.
+  /// The leader of the current term, if known.
   public internal(set) var leader: NodeID?
-  /// When it is time to campaign.
+  /// The election deadline.
   public internal(set) var deadline: Instant
-  /// The log equals this term's leader's up to here; what the commit index may follow (pitfall 7).
+  /// The log is known to match the current leader's up to this index, which caps the commit index
+  /// (pitfall 7).
   public internal(set) var verified: LogIndex = .zero
-  /// Where the log ended in the last append that went beyond what is durable: an acknowledgement is
-  /// owed.
-  var owes: Bool = false
-  /// The connection from the leader has ended, and it was not heard since; so this node may vote
-  /// for another.
-  var isForsaken: Bool = false
-  /// Reads that wait for the leader's read index, by the ticket of the question.
-  var asked: SortedMap<UInt64, AskedReads> = SortedMap()
+  /// Whether an append must still be acknowledged once its entries are durable.
+  var ackPending: Bool = false
+  /// Whether the leader's connection closed with no contact since. If so, this node may vote for
+  /// another.
+  var lostLeaderConnection: Bool = false
+  /// Reads waiting for the leader's read index, keyed by the ID of the `ReadIndexRequest`.
+  var forwardedReads: SortedMap<UInt64, ForwardedReads> = SortedMap()
 
   init(leader: NodeID?, deadline: Instant) {
     self.leader = leader
@@ -32,113 +32,115 @@ public struct Follower: Hashable, Sendable {
   }
 }
 
-/// Reads of this node's clients that wait for an answer of the leader.
-struct AskedReads: Hashable, Sendable {
-  let tickets: [Ticket]
+/// Local reads that are waiting for a read index from the leader.
+struct ForwardedReads: Hashable, Sendable {
+  let requestIDs: [RequestID]
   let since: Instant
 }
 
 /// An election, or its pre-votes (§5.2, §9.6).
 public struct Campaign: Hashable, Sendable {
-  /// The term it is about: the own one of a candidate, the next one of a pre-candidate.
+  /// The term being contested: the current term for a candidate, the next for a pre-candidate.
   public let candidacy: Term
-  /// The leader asked for it.
+  /// Whether this election is part of a leadership transfer.
   public let isTransfer: Bool
-  /// A broken connection is the reason, not a silent leader.
+  /// Whether a broken connection, rather than a timeout, triggered this election.
   let isEarly: Bool
-  /// When this node, or a voter for it, last heard any leader; no earlier than it truly was.
-  var heard: Instant
-  /// Answers so far; the own one counts once it is durable.
+  /// An upper bound on when this node, or any node that voted for it, last had contact with a
+  /// leader.
+  var lastLeaderContact: Instant
+  /// The votes received so far. The node's own vote counts once it is durable.
   var votes: SortedMap<NodeID, Bool> = SortedMap()
-  /// When to try again.
+  /// When the campaign times out and is retried.
   var deadline: Instant
 
   init(
-    candidacy: Term, isTransfer: Bool, isEarly: Bool = false, heard: Instant, deadline: Instant
+    candidacy: Term, isTransfer: Bool, isEarly: Bool = false, lastLeaderContact: Instant,
+    deadline: Instant
   ) {
     self.candidacy = candidacy
     self.isTransfer = isTransfer
     self.isEarly = isEarly
-    self.heard = heard
+    self.lastLeaderContact = lastLeaderContact
     self.deadline = deadline
   }
 }
 
-/// Voters whose states differ at a mark.
-struct Dispute: Hashable, Sendable {
+/// An unresolved disagreement between voters' state checksums at a snapshot mark.
+struct ChecksumConflict: Hashable, Sendable {
   let index: LogIndex
   let since: Instant
 }
 
-/// What a leader knows; void when its term ends.
-public struct Leadership: Hashable, Sendable {
-  /// Where the term began: nothing is read or committed by counting before this commits (§5.4.2,
-  /// §8).
+/// A leader's volatile state, discarded when its term ends.
+public struct LeaderState: Hashable, Sendable {
+  /// The index of the term's first entry. No read is served and no earlier entry is committed until
+  /// it commits (§5.4.2, §8).
   public let termStart: LogIndex
-  /// When any of the voters that elected this leader last heard another one, by this node's clock
-  /// and never too early. An earlier leader's lease rests on the answer of at least one of them, so
-  /// this bounds every such lease.
+  /// An upper bound, on the local clock, on when this leader's voters last had contact with an
+  /// earlier leader. Every earlier lease depends on at least one of them, so this bounds all such
+  /// leases.
   public let heard: Instant
-  /// Every other member.
+  /// The replication progress of every other member.
   public internal(set) var progress: SortedMap<NodeID, Progress>
   /// The log index of the configuration that `progress` follows.
   var configuration: LogIndex?
-  var rounds: Rounds
+  var rounds: HeartbeatRounds
   var reads: ReadQueue
   var transfer: TransferState
   /// Learners on their way to becoming voters.
-  var catchUps: SortedMap<NodeID, CatchUp> = SortedMap()
+  var catchUps: SortedMap<NodeID, LearnerCatchUp> = SortedMap()
   /// An operator's change that is not appended yet.
-  var pendingChange: PendingChange?
-  /// For automatic steps that are due, by the member that each is about.
+  var pendingChange: PendingMembershipChange?
+  /// Liveness probes for automatic membership steps, keyed by the affected member.
   var probes: SortedMap<NodeID, LivenessProbe> = SortedMap()
-  /// Whether that configuration must be followed by another: it is joint, or has such learners.
+  /// Whether another configuration must follow, because the current one is joint or has learners
+  /// awaiting promotion.
   var isTransitional = false
-  /// The newest mark at which a quorum has equal states.
-  var agreed: StateMark?
-  /// A mark at which voters differ and no quorum is known to agree yet.
-  var dispute: Dispute?
-  /// What tells a follower that keeps up from one that does not.
-  var pace: Pace
+  /// The latest state checksum that a quorum agrees on.
+  var agreed: StateChecksum?
+  var checksumConflict: ChecksumConflict?
+  var lagThreshold: LagThreshold
   /// Entry bytes appended but not committed.
   var uncommittedBytes = 0
-  /// When it became leader: the start of the first quorum check.
+  /// When this node became leader. The first quorum check measures from this time.
   let since: Instant
-  /// When it last checked that a quorum still answers.
+  /// The time of the last quorum check.
   var checkedAt: Instant
 
   init(
-    termStart: LogIndex, heard: Instant, progress: SortedMap<NodeID, Progress>, at now: Instant
+    termStart: LogIndex, lastLeaderContact: Instant, progress: SortedMap<NodeID, Progress>,
+    at now: Instant
   ) {
     self.termStart = termStart
-    self.heard = heard
+    self.heard = lastLeaderContact
     self.progress = progress
     self.since = now
     checkedAt = now
-    rounds = Rounds(at: now)
-    pace = Pace(termStart: termStart, at: now)
+    rounds = HeartbeatRounds(at: now)
+    lagThreshold = LagThreshold(termStart: termStart, at: now)
     reads = ReadQueue()
     transfer = .none
   }
 }
 
 extension Role {
-  /// The configuration that a leader's progress follows.
+  /// The index of the configuration that the leader's progress map reflects.
   var followedConfiguration: LogIndex? {
     if case .leader(let leadership) = self { leadership.configuration } else { nil }
   }
 
-  /// Whether a leader's configuration, or an operator, calls for another one.
+  /// Whether this leader has a membership change pending or in progress.
   var isTransitional: Bool {
     guard case .leader(let leadership) = self else { return false }
     return leadership.isTransitional || leadership.pendingChange != nil
   }
 
-  /// The leadership, changed in place: it is moved out and back, so that nobody else holds it then.
-  var leadership: Shared<Leadership>? {
+  /// The leader state. Mutation moves it out of the enum and back to avoid a copy-on-write copy.
+  var leadership: CopyOnWriteBox<LeaderState>? {
     get { if case .leader(let leadership) = self { leadership } else { nil } }
     _modify {
-      var moved: Shared<Leadership>?
+      var moved: CopyOnWriteBox<LeaderState>?
       switch consume self {
       case .leader(let leadership):
         moved = consume leadership
@@ -150,7 +152,7 @@ extension Role {
     }
   }
 
-  /// The follower, changed in place.
+  /// The follower state, or nil in any other role.
   var follower: Follower? {
     get { if case .follower(let follower) = self { follower } else { nil } }
     set { if let newValue, case .follower = self { self = .follower(newValue) } }

@@ -1,21 +1,21 @@
 public import Determinism
 
-/// The times and bounds of consensus, checked as a set.
+/// Raft timeouts and limits, validated together.
 public struct Settings: Hashable, Sendable {
-  /// Between two heartbeats of a leader.
+  /// The heartbeat interval.
   public let heartbeat: TimeSpan
-  /// E: the shortest time without a leader after which a follower may campaign, and during which a
-  /// voter that heard a leader refuses to vote (§4.2.3, §9.6).
+  /// The minimum election timeout (E). A voter also rejects votes for this long after leader
+  /// contact (§4.2.3, §9.6).
   public let electionLeast: TimeSpan
-  /// A follower's patience is drawn from `electionLeast ..< electionMost` (§5.2).
+  /// The maximum election timeout. Timeouts are drawn from `electionLeast ..< electionMost` (§5.2).
   public let electionMost: TimeSpan
   public let limits: Limits
   /// Whether this node promises leaders not to vote for others, and as a leader answers lease reads
   /// from such promises (§6.4.1). Then it neither campaigns nor votes because a connection broke.
   public private(set) var leaseReads = false
 
-  /// Why times do not fit together.
-  public enum Fault: Error, Hashable, Sendable {
+  /// An invalid combination of timeouts.
+  public enum ValidationError: Error, Hashable, Sendable {
     /// Make the heartbeat at most a third of the shortest election timeout, so that one lost
     /// message is no reason for an election.
     case heartbeatTooSlow(heartbeat: TimeSpan, electionLeast: TimeSpan)
@@ -29,7 +29,7 @@ public struct Settings: Hashable, Sendable {
   public init(
     heartbeat: TimeSpan, electionLeast: TimeSpan, electionMost: TimeSpan,
     limits: Limits = Limits()
-  ) throws(Fault) {
+  ) throws(ValidationError) {
     guard heartbeat >= .milliseconds(1) else { throw .heartbeatTooFast }
     guard heartbeat * 3 <= electionLeast else {
       throw .heartbeatTooSlow(heartbeat: heartbeat, electionLeast: electionLeast)
@@ -41,32 +41,32 @@ public struct Settings: Hashable, Sendable {
   }
 
   private init(
-    checked heartbeat: TimeSpan, _ least: TimeSpan, _ most: TimeSpan, _ limits: Limits
+    checked heartbeat: TimeSpan, _ minTimeout: TimeSpan, _ maxTimeout: TimeSpan, _ limits: Limits
   ) {
     self.heartbeat = heartbeat
-    self.electionLeast = least
-    self.electionMost = most
+    self.electionLeast = minTimeout
+    self.electionMost = maxTimeout
     self.limits = limits
   }
 
-  /// One data centre: heartbeat 50 ms, election 300 to 600 ms.
+  /// For a single data center: 50 ms heartbeat, 300 to 600 ms election timeout.
   public static let lan = Settings(
     checked: .milliseconds(50), .milliseconds(300), .milliseconds(600), Limits())
-  /// One quiet switch: 10 ms, 80 to 160 ms.
+  /// For a single, lightly loaded switch: 10 ms heartbeat, 80 to 160 ms election timeout.
   public static let lanFast = Settings(
     checked: .milliseconds(10), .milliseconds(80), .milliseconds(160), Limits())
-  /// Across regions: 250 ms, 2 to 4 s.
+  /// For multiple regions: 250 ms heartbeat, 2 to 4 s election timeout.
   public static let wan = Settings(
     checked: .milliseconds(250), .seconds(2), .seconds(4), Limits())
 
-  /// The same times with other bounds.
+  /// Returns a copy with different limits.
   public func with(_ limits: Limits) -> Settings {
     var changed = Settings(checked: heartbeat, electionLeast, electionMost, limits)
     changed.leaseReads = leaseReads
     return changed
   }
 
-  /// The same with or without lease reads; without unless asked for.
+  /// Returns a copy with lease reads enabled or disabled. They are disabled by default.
   public func with(leaseReads: Bool) -> Settings {
     var changed = self
     changed.leaseReads = leaseReads

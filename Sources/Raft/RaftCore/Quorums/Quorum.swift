@@ -1,21 +1,21 @@
 internal import Determinism
 public import RaftTypes
 
-/// The arithmetic of majorities (§5.2, §6): pure, and knows nothing of nodes.
+/// Pure functions for majority calculations (§5.2, §6).
 public enum Quorum {
-  /// How an election stands.
+  /// The result of counting votes.
   public enum Tally: Hashable, Sendable { case won, lost, pending }
 
-  /// Members that make a majority of `count`.
+  /// The size of a majority of `count` voters.
   public static func size(of count: Int) -> Int { count / 2 + 1 }
 
-  /// The greatest value that a majority of `voters` has reached, when `value` says what each has.
+  /// The highest `value` that a majority of `voters` has reached.
   /// - Precondition: `voters` is not empty.
   public static func reached<Value: Comparable>(
     by voters: [NodeID], _ value: (NodeID) -> Value
   ) -> Value {
     precondition(!voters.isEmpty, "Quorum.reached: nobody decides")
-    // Up to three voters, the usual cluster, without an allocation.
+    // Avoids an allocation in the common case of up to three voters.
     switch voters.count {
     case 1: return value(voters[0])
     case 2: return min(value(voters[0]), value(voters[1]))
@@ -37,7 +37,8 @@ public enum Quorum {
     return min(incoming, reached(by: outgoing, value))
   }
 
-  /// How an election stands, when `vote` says true for granted, false for refused, nil for silent.
+  /// Counts votes. `vote` returns true if granted, false if rejected, and nil if there is no reply
+  /// yet.
   public static func tally(in membership: Membership, _ vote: (NodeID) -> Bool?) -> Tally {
     let incoming = tally(of: membership.voters, vote)
     guard let outgoing = membership.outgoing else { return incoming }
@@ -63,7 +64,7 @@ public enum Quorum {
     return voters.count - refused < needed ? .lost : .pending
   }
 
-  /// How many more voters may fail before no quorum is left, when `alive` says who is up.
+  /// The number of additional voters that can fail without losing quorum.
   public static func spare(in membership: Membership, _ alive: (NodeID) -> Bool) -> Int {
     let halves = [membership.voters] + (membership.outgoing.map { [$0] } ?? [])
     return halves.map { half in

@@ -1,54 +1,55 @@
 public import Determinism
 internal import RaftTypes
 
-// Linearizable reads without a round, while a quorum has promised to elect nobody else (§6.4.1).
-// Off by default: they rely on clocks, and exclude the fast election after a crash.
+// Linearizable reads without a heartbeat round, while a quorum has promised not to elect another
+// leader (§6.4.1). Off by default, because they rely on clocks and disable the fast election after
+// a crash.
 //
-// A promise lasts for its whole time, whatever the voter hears meanwhile. A newer term does not end
-// it, nor does a broken connection, nor a restart (`votesFrom`; shorter times need one restart
-// without lease reads first). Only the leader can end it, by asking for an election in its place.
+// A vote promise always runs its full duration. It survives a newer term, a broken connection and a
+// restart (`earliestVoteTime`; before shortening timeouts, restart once without lease reads). Only
+// a leadership transfer ends it early.
 extension RaftNode {
-  /// Whether this node has promised to vote for nobody.
-  var isLoyal: Bool { now < loyalUntil }
+  /// Whether this node's promise not to vote is still in effect.
+  var hasVotePromise: Bool { now < votePromiseUntil }
 
-  /// Promises the sender of a heartbeat that nobody gets this node's vote for an election timeout.
-  mutating func swearLoyalty() -> TimeSpan {
+  /// Promises the leader not to vote for one election timeout, and returns that duration.
+  mutating func makeVotePromise() -> TimeSpan {
     guard settings.leaseReads, mayVote else { return .zero }
-    loyalUntil = max(loyalUntil, now + settings.electionLeast)
+    votePromiseUntil = max(votePromiseUntil, now + settings.electionLeast)
     return settings.electionLeast
   }
 
-  mutating func readByLease(_ tickets: [Ticket]) {
-    guard let until = leaseReadsUntil, now < until else { return read(tickets) }
-    for ticket in tickets {
-      effects.readsReady.append(ReadReady(ticket: ticket, index: commit))
+  mutating func readByLease(_ requestIDs: [RequestID]) {
+    guard let until = leaseReadsUntil, now < until else { return read(requestIDs) }
+    for requestID in requestIDs {
+      effects.readsReady.append(ReadReady(ticket: requestID, index: commit))
     }
-    effects.leaseReads += tickets.count
+    effects.leaseReads += requestIDs.count
   }
 
-  /// Until when reads may be answered from the commit index, because nobody else can be elected:
-  /// every quorum shares a voter with the one that promised. Nil when there is no such time. It is
-  /// computed each time from the present voters, because promises of former ones are worth nothing.
+  /// The time until which reads may be served at the commit index, or nil without a lease. No other
+  /// leader can be elected until then, because every quorum includes a voter that promised not to
+  /// vote. Always computed from the current voters, since promises by former voters do not count.
   public var leaseReadsUntil: Instant? {
     guard settings.leaseReads, case .leader(let leadership) = role, let membership,
       commit >= leadership.termStart
     else { return nil }
     switch leadership.transfer {
     case .none, .catchingUp: break
-    case .parting, .handedOver: return nil
+    case .releasingAddress, .handedOver: return nil
     }
     return Quorum.reached(in: membership) { voter in
       voter == id
         ? Instant.distantFuture
-        : leadership.progress[voter]?.loyalUntil ?? Instant(nanoseconds: 0)
+        : leadership.progress[voter]?.votePromiseUntil ?? Instant(nanoseconds: 0)
     }
   }
 }
 
 extension Progress {
-  /// The follower answered a round that was sent then with a promise.
-  mutating func swore(_ loyalty: TimeSpan, to sentAt: Instant) {
-    guard loyalty > .zero else { return }
-    loyalUntil = max(loyalUntil ?? sentAt, sentAt + loyalty.shortened)
+  /// Records the follower's promise not to vote, counted from when the heartbeat was sent.
+  mutating func recordVotePromise(_ votePromise: TimeSpan, to sentAt: Instant) {
+    guard votePromise > .zero else { return }
+    votePromiseUntil = max(votePromiseUntil ?? sentAt, sentAt + votePromise.shortened)
   }
 }

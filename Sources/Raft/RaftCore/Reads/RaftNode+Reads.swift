@@ -4,45 +4,47 @@ internal import RaftTypes
 // Linearizable reads without writing (§6.4): a numbered round of heartbeats proves that the leader
 // still led after the read arrived.
 extension RaftNode {
-  mutating func read(_ tickets: [Ticket]) {
+  mutating func read(_ requestIDs: [RequestID]) {
     switch role {
     case .leader:
-      // All reads at once, because each change of a leadership moves it out of its role and back.
+      // Add all reads in one call, because each mutation moves the leader state out of `role` and
+      // back.
       let limit = settings.limits.pendingReads
-      let taken = role.leadership?.reads.add(tickets, limit: limit) ?? 0
-      for ticket in tickets[taken...] { refuse(.local(ticket), .overloaded) }
+      let taken = role.leadership?.reads.add(requestIDs, limit: limit) ?? 0
+      for requestID in requestIDs[taken...] { reject(.local(requestID), .overloaded) }
     case .follower(let follower):
       guard let leader = follower.leader, isMember(leader) else {
-        for ticket in tickets { refuse(.local(ticket), .notLeader) }
+        for requestID in requestIDs { reject(.local(requestID), .notLeader) }
         return
       }
-      let question = nextQuestion
-      nextQuestion += 1
-      role.follower?.asked[question] = AskedReads(tickets: tickets, since: now)
-      send(.readIndexRequest(ReadIndexRequest(ticket: question)), to: leader)
+      let query = nextReadIndexID
+      nextReadIndexID += 1
+      role.follower?.forwardedReads[query] = ForwardedReads(requestIDs: requestIDs, since: now)
+      send(.readIndexRequest(ReadIndexRequest(ticket: query)), to: leader)
     case .preCandidate, .candidate:
-      for ticket in tickets { refuse(.local(ticket), .notLeader) }
+      for requestID in requestIDs { reject(.local(requestID), .notLeader) }
     }
   }
 
-  mutating func answer(_ request: ReadIndexRequest, from peer: NodeID) {
+  mutating func handle(_ request: ReadIndexRequest, from peer: NodeID) {
     guard isLeader else {
       send(.readIndexReply(ReadIndexReply(ticket: request.ticket, index: nil)), to: peer)
       return
     }
-    queue(.peer(peer, ticket: request.ticket))
+    queue(.peer(peer, requestID: request.ticket))
   }
 
   mutating func handle(_ reply: ReadIndexReply) {
-    guard let asked = role.follower?.asked.remove(reply.ticket) else { return }
-    // A read index is a commit index of this leader (§6.4). Its heartbeat said no more than this
-    // node had acknowledged, and the reads would wait for the next one.
+    guard let forwardedReads = role.follower?.forwardedReads.remove(reply.ticket) else { return }
+    // A read index is a commit index (§6.4). Use it now: the last heartbeat's commit index was
+    // capped at what this node had acknowledged, so the reads would otherwise wait for the next
+    // heartbeat.
     if let index = reply.index { advanceCommit(to: min(index, verified)) }
-    for ticket in asked.tickets {
+    for requestID in forwardedReads.requestIDs {
       if let index = reply.index {
-        effects.readsReady.append(ReadReady(ticket: ticket, index: index))
+        effects.readsReady.append(ReadReady(ticket: requestID, index: index))
       } else {
-        refuse(.local(ticket), .notLeader)
+        reject(.local(requestID), .notLeader)
       }
     }
   }
@@ -50,11 +52,11 @@ extension RaftNode {
   private mutating func queue(_ origin: ReadQueue.Origin) {
     let limit = settings.limits.pendingReads
     let isQueued = role.leadership?.reads.add(origin, limit: limit) ?? false
-    if !isQueued { refuse(origin, .overloaded) }
+    if !isQueued { reject(origin, .overloaded) }
   }
 
-  /// Starts a round for the reads of this turn, unless an earlier one is still on its way: then
-  /// they share the next, so that the number of rounds follows the round trip and not the load.
+  /// Starts a heartbeat round for waiting reads, unless one is in flight. They then share the next
+  /// round, so the number of rounds depends on the round-trip time and not on the load.
   mutating func startReadRound() {
     guard case .leader(let leadership) = role, !leadership.reads.waiting.isEmpty,
       leadership.reads.batches.isEmpty, commit >= leadership.termStart
@@ -62,8 +64,8 @@ extension RaftNode {
     beginRound()
   }
 
-  /// Asks every member for a sign that it still follows; reads that wait become part of it. Before
-  /// the term's first commit none does: until then this leader may not know what is committed (§8,
+  /// Sends a heartbeat to every member and assigns waiting reads to this round. No reads are
+  /// assigned before the term's first commit, because the commit index may be stale until then (§8,
   /// pitfall 16).
   mutating func beginRound() {
     guard case .leader = role else { return }
@@ -82,29 +84,29 @@ extension RaftNode {
     confirmRounds()
   }
 
-  /// A follower's answer: it still follows, and the commit index may move as far as its log was
-  /// verified.
-  mutating func answer(_ heartbeat: Heartbeat, from leader: NodeID) {
-    hearOfCommitted(heartbeat.commit)
-    compareWithPromises(heartbeat)
+  /// Replies to a heartbeat and advances the commit index, up to the verified part of the log.
+  mutating func handle(_ heartbeat: Heartbeat, from leader: NodeID) {
+    noteCommitted(heartbeat.commit)
+    detectRollback(heartbeat)
     advanceCommit(to: min(heartbeat.commit, verified))
     if let agreed = heartbeat.agreed { compare(with: agreed) }
     let reply = HeartbeatReply(
-      round: heartbeat.round, mark: marks.last, applied: applied, needsState: !stateIsSound,
-      isFit: isFit, loyalty: swearLoyalty())
+      round: heartbeat.round, mark: checksums.last, applied: applied, needsState: !stateIsSound,
+      isFit: isFit, loyalty: makeVotePromise())
     send(.heartbeatReply(reply), to: leader)
   }
 
   mutating func handle(_ reply: HeartbeatReply, from peer: NodeID) {
     guard let newest = role.leadership?.rounds.newest, reply.round <= newest else { return }
     let sentAt = role.leadership?.rounds.sentAt(reply.round)
-    // Only these fields: holding the progress would make the change below copy it.
+    // Read only these fields. Retaining the whole progress value would force a copy in the update
+    // below.
     let before = role.leadership?.progress[peer].map { (needsState: $0.needsState, mark: $0.mark) }
     let electionLeast = settings.electionLeast
     role.leadership?.progress.update(peer) { progress in
       if let sentAt {
         progress.contact = max(progress.contact ?? sentAt, sentAt)
-        progress.swore(min(reply.loyalty, electionLeast), to: sentAt)
+        progress.recordVotePromise(min(reply.loyalty, electionLeast), to: sentAt)
       }
       guard reply.round >= progress.round else { return }
       // The newest answer counts: a follower that restarted has applied less than it had.
@@ -115,18 +117,18 @@ extension RaftNode {
       progress.needsState(reply.needsState)
     }
     if reply.needsState {
-      let isNews = before?.needsState == false
-      if isNews || snapshot == nil { effects.stateWanted = true }
+      let isNew = before?.needsState == false
+      if isNew || snapshot == nil { effects.stateWanted = true }
     }
     if let mark = reply.mark, mark != before?.mark {
-      compareMarks(at: mark.index)
+      compareChecksums(at: mark.index)
     }
     confirmRounds()
   }
 
   /// Reads whose round a quorum has answered are ready.
   private mutating func confirmRounds() {
-    guard let round = newlyAnsweredRound() else { return }
+    guard let round = newlyAcknowledgedRound() else { return }
     role.leadership?.rounds.confirm(round)
     renewLease()
     for batch in role.leadership?.reads.confirmed(round) ?? [] {
@@ -135,7 +137,7 @@ extension RaftNode {
     startReadRound()
   }
 
-  private func newlyAnsweredRound() -> UInt64? {
+  private func newlyAcknowledgedRound() -> UInt64? {
     guard case .leader(let leadership) = role, let membership else { return nil }
     let newest = leadership.rounds.newest
     let round = Quorum.reached(in: membership) { [id] voter in
@@ -152,45 +154,47 @@ extension RaftNode {
     else { return }
     switch leadership.transfer {
     case .none, .catchingUp: leaseFrom = leadership.rounds.confirmedSentAt
-    case .parting, .handedOver: leaseFrom = nil
+    case .releasingAddress, .handedOver: leaseFrom = nil
     }
   }
 
   private mutating func ready(_ origin: ReadQueue.Origin, _ index: LogIndex) {
     switch origin {
-    case .local(let ticket):
-      effects.readsReady.append(ReadReady(ticket: ticket, index: index))
-    case .peer(let peer, let ticket):
-      send(.readIndexReply(ReadIndexReply(ticket: ticket, index: index)), to: peer)
+    case .local(let requestID):
+      effects.readsReady.append(ReadReady(ticket: requestID, index: index))
+    case .peer(let peer, let requestID):
+      send(.readIndexReply(ReadIndexReply(ticket: requestID, index: index)), to: peer)
     }
   }
 
-  /// A read is never dropped in silence (pitfall 18).
-  mutating func refuse(_ origin: ReadQueue.Origin, _ reason: Refusal) {
+  /// Every read that cannot be served is rejected explicitly (pitfall 18).
+  mutating func reject(_ origin: ReadQueue.Origin, _ reason: RejectionReason) {
     switch origin {
-    case .local(let ticket):
-      effects.refusedReads.append(Refused(ticket: ticket, reason: reason))
-    case .peer(let peer, let ticket):
-      send(.readIndexReply(ReadIndexReply(ticket: ticket, index: nil)), to: peer)
+    case .local(let requestID):
+      effects.refusedReads.append(RejectedRequest(ticket: requestID, reason: reason))
+    case .peer(let peer, let requestID):
+      send(.readIndexReply(ReadIndexReply(ticket: requestID, index: nil)), to: peer)
     }
   }
 
-  /// Another leader, or none: the one that was asked will not answer.
-  mutating func refuseAskedReads() {
-    guard let asked = role.follower?.asked, !asked.isEmpty else { return }
-    role.follower?.asked = SortedMap()
-    for question in asked.values {
-      for ticket in question.tickets { refuse(.local(ticket), .notLeader) }
+  /// Rejects reads that are waiting on the previous leader, after a leader change.
+  mutating func rejectForwardedReads() {
+    guard let forwardedReads = role.follower?.forwardedReads, !forwardedReads.isEmpty else {
+      return
+    }
+    role.follower?.forwardedReads = SortedMap()
+    for query in forwardedReads.values {
+      for requestID in query.requestIDs { reject(.local(requestID), .notLeader) }
     }
   }
 
-  /// Questions whose answer did not come within an election timeout were lost.
-  mutating func giveUpOldQuestions(_ follower: Follower) {
-    guard !follower.asked.isEmpty else { return }
-    let (now, patience) = (now, settings.electionLeast)
-    let lost = role.follower?.asked.removeAll { now >= $1.since + patience } ?? []
-    for (_, question) in lost {
-      for ticket in question.tickets { refuse(.local(ticket), .notLeader) }
+  /// Rejects reads whose read index request got no reply within an election timeout.
+  mutating func expireForwardedReads(_ follower: Follower) {
+    guard !follower.forwardedReads.isEmpty else { return }
+    let (now, timeout) = (now, settings.electionLeast)
+    let lost = role.follower?.forwardedReads.removeAll { now >= $1.since + timeout } ?? []
+    for (_, query) in lost {
+      for requestID in query.requestIDs { reject(.local(requestID), .notLeader) }
     }
   }
 }

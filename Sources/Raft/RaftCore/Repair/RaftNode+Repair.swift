@@ -1,17 +1,18 @@
 internal import Determinism
 internal import RaftTypes
 
-// What a node does about damaged slots when no leader fills them. It may not campaign, so it asks
-// everybody. A position names one entry for ever (§5.3), so any copy is right. An entry that a
-// majority denies, in terms later than this node's, was not committed with its help.
+// Repairs corrupt log slots when there is no leader. The node cannot campaign, so it requests the
+// entries from all members. A position uniquely identifies an entry (§5.3), so any copy is valid.
+// If a majority, in terms later than this node's, denies having an entry, no commit depended on
+// this node's copy.
 extension RaftNode {
-  /// Whether this node waits for bodies that only others have.
+  /// Whether this node has corrupt entries that it must fetch from peers.
   var wantsRepair: Bool { !log.faulty.isEmpty && membership?.members[id] != nil }
 
-  /// Asks all members for what is missing.
-  mutating func askForRepair() {
-    refuseAskedReads()
-    role = .follower(Follower(leader: nil, deadline: patience()))
+  /// Requests the corrupt entries from all members.
+  mutating func startRepair() {
+    rejectForwardedReads()
+    role = .follower(Follower(leader: nil, deadline: nextElectionDeadline()))
     denials = SortedMap()
     for peer in membership?.members.keys ?? [] where peer != id { requestRepair(from: peer) }
   }
@@ -23,8 +24,7 @@ extension RaftNode {
     send(.repairRequest(RepairRequest(wanted: wanted)), to: peer)
   }
 
-  /// - Parameter asked: the term of the node that asks.
-  mutating func answer(_ request: RepairRequest, from peer: NodeID, in asked: Term) {
+  mutating func handle(_ request: RepairRequest, from peer: NodeID, in requesterTerm: Term) {
     var found: [Entry] = []
     var weight = 0
     var absent: [LogPosition] = []
@@ -40,49 +40,50 @@ extension RaftNode {
       case nil: if position.index > log.last.index { absent.append(position) }
       }
     }
-    if !maySwear(to: absent, in: asked) { absent = [] }
+    if !prepareDenial(of: absent, in: requesterTerm) { absent = [] }
     // The entries in memory are sent now; the node asks again for the rest.
-    if found.isEmpty { recall(onDisk, for: peer) }
+    if found.isEmpty { readForRepair(onDisk, for: peer) }
     guard !found.isEmpty || !absent.isEmpty else { return }
     send(.repairReply(RepairReply(entries: found, absent: absent)), to: peer)
   }
 
-  /// Whether this node may say "I never had it". That is true for good only when no leader of a
-  /// term in which the asker may have acknowledged the entry can still bring it here and count
-  /// both. So this node first moves beyond the asker's term, durably. It denies nothing while a
-  /// leader is at work, and nothing from a disk that may have had the entry and lost it.
-  private mutating func maySwear(to absent: [LogPosition], in asked: Term) -> Bool {
-    guard let newest = absent.map(\.term).max(), mayVote, now >= votesFrom, !leaderIsAtWork else {
+  /// Returns whether this node may report that it never had the entries. The denial must be final:
+  /// no leader of a term in which the requester may have acknowledged an entry may still replicate
+  /// it here and count both copies. This node therefore first advances durably past the requester's
+  /// term. It denies nothing while a leader is active, or if its disk may have lost entries.
+  private mutating func prepareDenial(of absent: [LogPosition], in requesterTerm: Term) -> Bool {
+    guard let newest = absent.map(\.term).max(), mayVote, now >= earliestVoteTime, !hasActiveLeader
+    else {
       return false
     }
-    let bound = max(newest, asked)
-    if term <= bound { follow(nil, in: bound.next) }
+    let bound = max(newest, requesterTerm)
+    if term <= bound { becomeFollower(nil, in: bound.next) }
     return true
   }
 
-  /// - Parameter sworn: the term of the node that answers.
-  mutating func handle(_ reply: RepairReply, from peer: NodeID, in sworn: Term) {
-    let fillings = reply.entries.filter { log.slot(at: $0.index) == .faulty($0.position) }
-    if !fillings.isEmpty {
-      effects.logWrites.append(log.fill(fillings))
-      for entry in fillings {
-        configurations.note(entry)
+  mutating func handle(_ reply: RepairReply, from peer: NodeID, in replyTerm: Term) {
+    let repaired = reply.entries.filter { log.slot(at: $0.index) == .faulty($0.position) }
+    if !repaired.isEmpty {
+      effects.logWrites.append(log.fill(repaired))
+      for entry in repaired {
+        configurations.record(entry)
         logTime = max(logTime, entry.logTime)
       }
     }
     restore(from: reply, of: peer)
-    if sworn > term { for position in reply.absent { deny(position, by: peer) } }
-    if !fillings.isEmpty, leader == nil, wantsRepair { requestRepair(from: peer) }
+    if replyTerm > term { for position in reply.absent { recordDenial(position, by: peer) } }
+    if !repaired.isEmpty, leader == nil, wantsRepair { requestRepair(from: peer) }
   }
 
-  /// Why the entry is void once a majority denies it: had a leader committed it, in some term c,
-  /// then a denier would have acknowledged it in c; before that denial it is impossible, since logs
-  /// of later leaders have it, so c is not before the denial's term, which is beyond every term in
-  /// which this node acknowledged anything. So this node was not counted, and need not keep it.
+  /// Discards a corrupt entry once a majority denies having it. This is safe: if a leader committed
+  /// the entry in term c, some denier acknowledged it in c. That cannot have preceded the denial,
+  /// because all later leaders' logs contain the entry. So c is at least the denial's term, which
+  /// is later than any term in which this node acknowledged anything. This node's copy was
+  /// therefore not counted.
   ///
-  /// Only the first rotten slot: behind it may lie a configuration that this node cannot read, and
-  /// then it knows nothing of who decided.
-  private mutating func deny(_ position: LogPosition, by peer: NodeID) {
+  /// Applies only to the first corrupt slot. After it, the voters are unknown, because an
+  /// unreadable entry may be a configuration.
+  private mutating func recordDenial(_ position: LogPosition, by peer: NodeID) {
     guard leader == nil, !isLeader, position.index > commit, position.index == log.faulty.first,
       log.slot(at: position.index) == .faulty(position),
       let membership = configurations.at(position.index)
@@ -90,7 +91,7 @@ extension RaftNode {
     var deniers = denials[position.index] ?? []
     if !deniers.contains(peer) { deniers.append(peer) }
     denials[position.index] = deniers
-    // Its own disk had the entry, so it does not count as denying it.
+    // This node once had the entry, so it does not count as a denier.
     let tally = Quorum.tally(in: membership) { $0 != id && deniers.contains($0) ? true : nil }
     guard tally == .won else { return }
     log.abandon(from: position.index)

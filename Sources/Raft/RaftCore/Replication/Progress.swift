@@ -1,52 +1,53 @@
 public import Determinism
 public import RaftTypes
 
-/// What a leader knows of one follower's log, and what is on its way to it.
+/// The leader's view of one follower's log and of the appends in flight to it.
 ///
-/// Invariant: every state's next entry lies behind `match`. A late refusal changes nothing (pitfall
-/// 14). `match` falls only when a follower that is asked anew says that it holds less: its disk
-/// lost something (pitfalls 67 and 71). To count less than a follower holds is always safe.
+/// Invariant: in every mode, the next index is greater than `match`. Stale rejections are ignored
+/// (pitfall 14). `match` decreases only after a connection reset or when a probe shows that the
+/// follower lost entries (pitfalls 67 and 71). Underestimating `match` is always safe.
 public struct Progress: Hashable, Sendable {
-  /// How entries flow to the follower.
-  public enum Flow: Hashable, Sendable {
-    case probing(Probing)
+  /// How the leader replicates to the follower.
+  public enum ReplicationMode: Hashable, Sendable {
+    case probing(ProbeState)
     case replicating(Pipeline)
-    case snapshotting(Transfer)
+    case snapshotting(SnapshotTransfer)
   }
 
-  /// Looking for the end of the common prefix: one append at a time.
-  public struct Probing: Hashable, Sendable {
+  /// The state while searching for the last matching entry, one append at a time.
+  public struct ProbeState: Hashable, Sendable {
     /// The next append starts here.
     public var next: LogIndex
-    /// When the last one left; nil: it may leave now.
+    /// When the last probe was sent. Nil allows sending one immediately.
     public var sentAt: Instant?
   }
 
-  /// The prefix is known: appends leave ahead of their answers.
+  /// The state of normal replication, in which appends are sent without waiting for replies.
   public struct Pipeline: Hashable, Sendable {
     /// One append that is not answered yet: its last index and the bytes of its entries.
-    public struct Flight: Hashable, Sendable {
+    public struct InFlightAppend: Hashable, Sendable {
       public let last: LogIndex
       public let bytes: Int
     }
     public var next: LogIndex
-    public var flights: [Flight] = []
+    public var flights: [InFlightAppend] = []
     public var bytes = 0
-    /// When the follower last moved, or the pipeline last stood empty.
+    /// When the follower last made progress or the pipeline was last empty.
     public var movedAt: Instant
   }
 
-  /// The follower lacks entries that the leader no longer has.
-  public struct Transfer: Hashable, Sendable {
+  /// A snapshot being sent to a follower that needs compacted entries or has lost its state.
+  public struct SnapshotTransfer: Hashable, Sendable {
     public var snapshot: SnapshotDescriptor
     /// Bytes the follower is known to hold.
     public var received: UInt64
     public var askedAt: Instant
-    /// Entries that are sent beside the snapshot, to a follower that lacks only the state.
-    public var besides: Flight?
+    /// The append in flight alongside the snapshot, for a follower that has the log but no valid
+    /// state.
+    public var besides: InFlightAppend?
 
-    /// One append under way.
-    public struct Flight: Hashable, Sendable {
+    /// An unacknowledged append sent during a snapshot transfer.
+    public struct InFlightAppend: Hashable, Sendable {
       public let last: LogIndex
       public let sentAt: Instant
     }
@@ -58,37 +59,39 @@ public struct Progress: Hashable, Sendable {
     }
   }
 
-  /// The disk that this is about; another disk under the same id has none of it (pitfall 3).
+  /// The follower's disk incarnation. Progress does not carry over to a new disk (pitfall 3).
   public let incarnation: DiskIncarnation
   /// The follower's log equals the leader's, durably, up to here.
   public internal(set) var match: LogIndex
-  /// The most that this disk ever acknowledged in this term, whatever it holds now.
+  /// The highest index that the follower acknowledged in this term. Unlike `match`, it never
+  /// decreases.
   private(set) var acknowledged: LogIndex
-  public internal(set) var flow: Flow
-  /// Entries for it that left memory.
-  var recalled = Recalled.none
-  /// The newest heartbeat round it answered in this term.
+  public internal(set) var flow: ReplicationMode
+  /// Evicted entries read back from disk for this follower.
+  var readCache = LogReadCache.none
+  /// The latest heartbeat round that the follower acknowledged in this term.
   public internal(set) var round: UInt64
-  /// When the newest answered round was sent; nil: it has not answered in this term.
+  /// When the latest acknowledged round was sent, or nil if the follower has not replied in this
+  /// term.
   public internal(set) var contact: Instant?
-  /// Until then it votes for nobody, by this node's clock and never too late: its promise counts
-  /// from when the round that it answered was sent (pitfall 19).
-  var loyalUntil: Instant?
-  /// What it said it applied, and its hash at the newest snapshot mark.
+  /// A lower bound, on the local clock, on when the follower's promise not to vote expires. Counted
+  /// from the heartbeat's send time (pitfall 19).
+  var votePromiseUntil: Instant?
+  /// The applied index and latest state checksum that the follower reported.
   public internal(set) var applied: LogIndex
-  public internal(set) var mark: StateMark?
-  /// Its state is lost or wrong: entries alone do not help it.
+  public internal(set) var mark: StateChecksum?
+  /// Whether the follower needs a snapshot because its state is lost or has diverged.
   public internal(set) var needsState = false
-  /// Its connection broke, and it has not said since what it holds.
-  private(set) var isUnproven = false
-  /// It said that it would be a good leader.
+  /// Whether the connection was reset and the follower has not acknowledged an append since.
+  private(set) var isUnconfirmed = false
+  /// Whether the follower reports that it is fit to lead.
   public internal(set) var isFit = true
 
   init(of member: Member, next: LogIndex) {
     incarnation = member.incarnation
     match = .zero
     acknowledged = .zero
-    flow = .probing(Probing(next: next, sentAt: nil))
+    flow = .probing(ProbeState(next: next, sentAt: nil))
     round = 0
     contact = nil
     applied = .zero
@@ -98,19 +101,19 @@ public struct Progress: Hashable, Sendable {
   /// The follower holds, durably, everything up to `index`.
   mutating func accepted(_ index: LogIndex, at now: Instant) {
     let grew = index > match
-    isUnproven = false
+    isUnconfirmed = false
     acknowledged = max(acknowledged, index)
     if case .probing = flow { match = index } else { match = max(match, index) }
     switch flow {
     case .probing: flow = .replicating(Pipeline(next: match.next, movedAt: now))
     case .replicating(var pipeline):
-      flow = .probing(Probing(next: match.next, sentAt: nil))  // lets go of the flights
-      var landed = 0
-      while landed < pipeline.flights.count, pipeline.flights[landed].last <= match {
-        pipeline.bytes -= pipeline.flights[landed].bytes
-        landed += 1
+      flow = .probing(ProbeState(next: match.next, sentAt: nil))  // avoids copying `flights`
+      var ackedCount = 0
+      while ackedCount < pipeline.flights.count, pipeline.flights[ackedCount].last <= match {
+        pipeline.bytes -= pipeline.flights[ackedCount].bytes
+        ackedCount += 1
       }
-      pipeline.flights.removeFirst(landed)
+      pipeline.flights.removeFirst(ackedCount)
       pipeline.next = max(pipeline.next, match.next)
       if grew { pipeline.movedAt = now }
       flow = .replicating(pipeline)
@@ -121,12 +124,11 @@ public struct Progress: Hashable, Sendable {
     }
   }
 
-  /// The follower refused an append behind `previous` and may match up to `hint`.
+  /// Handles the rejection of an append after `previous`. The logs may match up to `hint`.
   ///
-  /// A refusal that an accepted append has overtaken changes nothing (pitfall 14). A follower that
-  /// is being asked whether it still holds what it acknowledged may answer no: an old copy of its
-  /// directory was put back (pitfall 71). Then nothing is known of it any more. Should that answer
-  /// be a late one after all, the next acceptance puts it right.
+  /// A rejection superseded by an accepted append is ignored (pitfall 14). If a probe of already
+  /// acknowledged entries is rejected, the follower's disk was rolled back (pitfall 71) and `match`
+  /// is reset. If that rejection was merely stale, the next acknowledgement restores `match`.
   mutating func rejected(_ previous: LogIndex, hint: LogIndex) {
     switch flow {
     case .probing(let probing):
@@ -135,36 +137,37 @@ public struct Progress: Hashable, Sendable {
     case .replicating: guard previous > match else { return }
     case .snapshotting(var transfer):
       guard previous > match else { return }
-      // It does not have the snapshot yet, and may have lost what it had of it: the next time it is
-      // asked from the start, and its answer says where to go on.
+      // The follower may have lost its partial snapshot. Retry from offset 0; its reply gives the
+      // offset to resume from.
       transfer.received = 0
       flow = .snapshotting(transfer)
       return
     }
-    flow = .probing(Probing(next: max(match, min(hint, previous.previous)).next, sentAt: nil))
+    flow = .probing(ProbeState(next: max(match, min(hint, previous.previous)).next, sentAt: nil))
   }
 
-  /// What it says about its state. With a sound one it continues where its log ends.
+  /// Records whether the follower needs a snapshot. Once it no longer does, probing resumes after
+  /// `match`.
   mutating func needsState(_ needs: Bool) {
-    if needsState, !needs { flow = .probing(Probing(next: match.next, sentAt: nil)) }
+    if needsState, !needs { flow = .probing(ProbeState(next: match.next, sentAt: nil)) }
     needsState = needs
   }
 
-  /// The connection broke, and the follower may come back with an older disk: what it acknowledged
-  /// and no commitment rests on yet counts once it has said so again.
-  mutating func lostTouch(committed: LogIndex) {
+  /// The follower may reconnect with a rolled-back disk, so its uncommitted entries count only once
+  /// it acknowledges them again.
+  mutating func connectionReset(committed: LogIndex) {
     probeAgain()
-    isUnproven = true
+    isUnconfirmed = true
     match = min(match, committed)
   }
 
-  /// What was in flight may be lost: find out how far the follower's log goes.
+  /// Returns to probing, because in-flight appends may have been lost.
   mutating func probeAgain() {
     switch flow {
     case .probing(var probing):
       probing.sentAt = nil
       flow = .probing(probing)
-    case .replicating: flow = .probing(Probing(next: match.next, sentAt: nil))
+    case .replicating: flow = .probing(ProbeState(next: match.next, sentAt: nil))
     case .snapshotting: break
     }
   }

@@ -1,23 +1,24 @@
 internal import Determinism
 internal import RaftTypes
 
-// Snapshots (§7): taken by every node at the leader's marks, sent to who fell behind, resumable.
+// Snapshots (§7). Every node takes them at snapshot marks. The leader sends them to lagging
+// followers in resumable transfers.
 extension RaftNode {
   /// The state machine's own snapshot is durable: it replaces the log before it.
   mutating func snapshotWasTaken(_ taken: SnapshotDescriptor) {
-    // Begun before the state was found to be wrong: it replaces nothing.
+    // Ignore a snapshot that was started before the state was found to have diverged.
     guard stateIsSound else { return }
     precondition(
       taken.position.index <= handedOut && taken.position.index > .zero,
       "RaftNode \(id): snapshot \(taken.position) of what was not applied (\(handedOut))")
     guard taken.position.index > (snapshot?.position.index ?? .zero) else { return }
     snapshot = taken
-    compact(behind: taken.position.index)
+    compact(upTo: taken.position.index)
   }
 
-  /// Forgets the log before `index`, but for a tail that spares a follower a little slower a whole
-  /// snapshot, and what those need that are receiving one now.
-  private mutating func compact(behind index: LogIndex) {
+  /// Compacts the log up to `index`. Keeps a tail for slightly lagging followers, and the entries
+  /// needed by followers that are receiving a snapshot.
+  private mutating func compact(upTo index: LogIndex) {
     var through = log.tailStart(before: index, keep: settings.limits.tailBytes)
     if case .leader(let leadership) = role, log.bytes <= settings.limits.pinnedBytes {
       for progress in leadership.progress.values {
@@ -34,38 +35,38 @@ extension RaftNode {
 
   // MARK: The leader's side
 
-  /// The follower needs entries that are gone. Without a snapshot it is asked again later.
+  /// Starts a snapshot transfer. If no usable snapshot exists yet, a later step retries.
   mutating func beginSnapshot(for peer: NodeID) {
     guard let snapshot, snapshot.position.index >= log.base.index else { return }
     let now = now
     role.leadership?.progress.update(peer) {
       $0.flow = .snapshotting(
-        Progress.Transfer(snapshot: snapshot, received: 0, askedAt: now))
-      $0.recalled = .none
+        Progress.SnapshotTransfer(snapshot: snapshot, received: 0, askedAt: now))
+      $0.readCache = .none
     }
     effects.snapshotSends.append(SnapshotSend(to: peer, snapshot: snapshot, offset: 0))
   }
 
-  /// Asks again when a window of chunks stayed unanswered; with the newest snapshot, if there is a
-  /// newer.
-  mutating func continueSnapshot(for peer: NodeID, _ transfer: Progress.Transfer) {
+  /// Resends an unacknowledged window of chunks, or restarts with a newer snapshot if there is one.
+  mutating func continueSnapshot(for peer: NodeID, _ transfer: Progress.SnapshotTransfer) {
     guard now >= transfer.askedAt + settings.electionMost else { return }
     if let snapshot, snapshot.position.index > transfer.snapshot.position.index {
       beginSnapshot(for: peer)
     } else {
-      var again = transfer
-      again.askedAt = now
-      proceed(peer, again)
+      var retry = transfer
+      retry.askedAt = now
+      sendNextWindow(peer, retry)
       wantNewerSnapshot(for: peer, transfer)
     }
-    // It may have installed it long ago, and only its word be lost: it accepts this then.
-    let place = max(log.base.index, transfer.snapshot.position.index)
-    if place <= log.last.index { sendAppend([], from: place.next, to: peer) }
+    // The follower may have installed the snapshot and its acknowledgement been lost. If so, it
+    // accepts this empty append.
+    let previous = max(log.base.index, transfer.snapshot.position.index)
+    if previous <= log.last.index { sendAppend([], from: previous.next, to: peer) }
   }
 
-  /// A follower that lost its state, and whose log begins behind this snapshot, cannot use it: it
-  /// answers everything else, and takes no piece.
-  private mutating func wantNewerSnapshot(for peer: NodeID, _ transfer: Progress.Transfer) {
+  /// A follower that lost its state cannot use a snapshot older than the start of its log. Detect
+  /// this from heartbeat replies without chunk acknowledgements, and request a newer snapshot.
+  private mutating func wantNewerSnapshot(for peer: NodeID, _ transfer: Progress.SnapshotTransfer) {
     guard transfer.received == 0, commit > transfer.snapshot.position.index,
       let progress = role.leadership?.progress[peer], progress.needsState,
       let contact = progress.contact, now < contact + settings.electionMost
@@ -77,19 +78,19 @@ extension RaftNode {
     guard case .snapshotting(var transfer)? = role.leadership?.progress[peer]?.flow,
       transfer.snapshot.position == reply.position
     else { return }
-    // Less than known is a late answer, or a receiver that starts over: silence tells, and then it
-    // counts.
-    let isNews = reply.received > transfer.received
+    // A lower offset is either a stale reply or a restarted receiver. Resend from it only after a
+    // timeout.
+    let isNew = reply.received > transfer.received
     transfer.received = reply.received
-    if isNews {
+    if isNew {
       transfer.askedAt = now
-      proceed(peer, transfer)
+      sendNextWindow(peer, transfer)
     } else {
       role.leadership?.progress.update(peer) { $0.flow = .snapshotting(transfer) }
     }
   }
 
-  private mutating func proceed(_ peer: NodeID, _ transfer: Progress.Transfer) {
+  private mutating func sendNextWindow(_ peer: NodeID, _ transfer: Progress.SnapshotTransfer) {
     role.leadership?.progress.update(peer) { $0.flow = .snapshotting(transfer) }
     effects.snapshotSends.append(
       SnapshotSend(to: peer, snapshot: transfer.snapshot, offset: transfer.received))
@@ -98,19 +99,18 @@ extension RaftNode {
   // MARK: The follower's side
 
   mutating func accept(_ chunk: SnapshotChunk, from leader: NodeID) {
-    hearOfCommitted(chunk.snapshot.position.index)
-    if brings(chunk.snapshot) {
+    noteCommitted(chunk.snapshot.position.index)
+    if needs(chunk.snapshot) {
       effects.chunks.append(chunk)
     } else {
-      // An older snapshot than what is committed here would only take away (pitfall 33).
+      // Installing a snapshot older than the commit index would roll back the state (pitfall 33).
       sendAcknowledgement(to: leader)
     }
   }
 
-  /// Whether a snapshot holds something that this node lacks: later entries, a body that rotted
-  /// here and that the leader no longer has as an entry, or a state that the log can be replayed
-  /// on.
-  private func brings(_ snapshot: SnapshotDescriptor) -> Bool {
+  /// Whether the snapshot is useful here: it is ahead of the commit index, covers a corrupt entry,
+  /// or replaces an invalid state with one that the log can be replayed on.
+  private func needs(_ snapshot: SnapshotDescriptor) -> Bool {
     let index = snapshot.position.index
     return index > commit || (log.faulty.first.map { $0 <= index } ?? false)
       || (!stateIsSound && index >= log.base.index)
@@ -121,19 +121,18 @@ extension RaftNode {
     send(.snapshotReply(SnapshotReply(position: position, received: received)), to: leader)
   }
 
-  /// Replaces state and log by a complete, durable snapshot. An entry of the same position means
-  /// the log behind it still follows; otherwise all of it goes (pitfall 32).
+  /// Installs a complete, durable snapshot. If the log contains the snapshot's last position, later
+  /// entries are kept; otherwise the log is discarded (pitfall 32).
   mutating func install(_ received: SnapshotDescriptor) {
     let index = received.position.index
-    guard brings(received) else {
+    guard needs(received) else {
       if let leader = role.follower?.leader { sendAcknowledgement(to: leader) }
       return
     }
-    // A leader's commit index covers every snapshot of its term's past; only a follower can be
-    // behind.
+    // A leader never needs a snapshot from an earlier term.
     guard !isLeader else { return }
     stateIsSound = true
-    marks = []
+    checksums = []
     let follows = log.holds(received.position)
     configurations.reset(to: received, keepingTail: follows)
     if follows {
@@ -144,7 +143,7 @@ extension RaftNode {
     }
     snapshot = received
     commit = max(commit, index)
-    hearOfCommitted(commit)
+    noteCommitted(commit)
     handedOut = index
     logTime = max(logTime, received.logTime)
     effects.install = received

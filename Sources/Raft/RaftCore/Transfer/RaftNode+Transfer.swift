@@ -9,7 +9,7 @@ extension RaftNode {
       return
     }
     guard case .none = leadership.transfer else { return }
-    guard wanted != id else { return succeedItself() }
+    guard wanted != id else { return transferToSelf() }
     guard let target = wanted ?? bestSuccessor(leadership), target != id,
       membership?.isVoter(target) == true
     else {
@@ -28,8 +28,8 @@ extension RaftNode {
     return mayCampaign && commit >= leadership.termStart
   }
 
-  /// A term's lease that was given up for good comes back with the next term alone.
-  private mutating func succeedItself() {
+  /// Starts a new term, which is the only way to regain a lease that was permanently released.
+  private mutating func transferToSelf() {
     guard isAtRest else {
       effects.transfer = .abandoned
       return
@@ -37,7 +37,7 @@ extension RaftNode {
     campaign(isTransfer: true)
   }
 
-  /// Whether somebody fit to lead could take over from this leader.
+  /// Whether a voter that is fit to lead could take over from this leader.
   public var hasFitSuccessor: Bool {
     guard case .leader(let leadership) = role, case .none = leadership.transfer,
       commit >= leadership.termStart, let best = bestSuccessor(leadership)
@@ -45,9 +45,9 @@ extension RaftNode {
     return leadership.progress[best]?.isFit == true
   }
 
-  /// The voter with the longest log among those heard lately, of those fit to lead if there are
-  /// any; the lowest id among equals.
-  func bestSuccessor(_ leadership: Shared<Leadership>) -> NodeID? {
+  /// Picks a successor among recently active voters: fit ones first, then the longest log, then the
+  /// lowest ID.
+  func bestSuccessor(_ leadership: CopyOnWriteBox<LeaderState>) -> NodeID? {
     var best: (id: NodeID, isFit: Bool, match: LogIndex)?
     for (peer, progress) in leadership.progress where membership?.isVoter(peer) == true {
       guard let contact = progress.contact, now < contact + settings.electionLeast else {
@@ -61,8 +61,8 @@ extension RaftNode {
     return best?.id
   }
 
-  /// Once the target has everything, the lease ends; its end is written down and committed, so that
-  /// the target need not wait for it; and only then TimeoutNow leaves.
+  /// Once the target has caught up, releases the lease and commits the release, so that the target
+  /// need not wait for it to expire. Only then sends TimeoutNow.
   mutating func advanceTransfer() {
     guard case .leader(let leadership) = role else { return }
     switch leadership.transfer {
@@ -74,10 +74,10 @@ extension RaftNode {
       leaseFrom = nil
       guard let farewell else { return handOver(to: target, parked) }
       self.farewell = nil
-      role.leadership?.transfer = .parting(
+      role.leadership?.transfer = .releasingAddress(
         to: target, deadline: now + settings.electionLeast, parked: parked)
-      appendOwn([Proposal(ticket: 0, payload: .address(farewell))], logTime, announce: false)
-    case .parting(let target, _, let parked):
+      appendAsLeader([Proposal(ticket: 0, payload: .address(farewell))], logTime, announce: false)
+    case .releasingAddress(let target, _, let parked):
       guard leadership.progress[target]?.match == log.last.index, commit == log.last.index
       else { return }
       handOver(to: target, parked)
@@ -97,21 +97,22 @@ extension RaftNode {
     case .catchingUp(_, _, let parked):
       role.leadership?.transfer = .none
       effects.transfer = .abandoned
-      appendOwn(parked, logTime, announce: true)
-    case .parting(let target, _, _), .handedOver(let target, _, _):
-      // The target may still act on a late TimeoutNow: this term must end before anything goes on
-      // (pitfall 66).
-      if mayCampaign { campaign(isTransfer: true) } else { follow(nil, in: term) }
+      appendAsLeader(parked, logTime, announce: true)
+    case .releasingAddress(let target, _, _), .handedOver(let target, _, _):
+      // The target may still act on a delayed TimeoutNow, so this term must not resume (pitfall
+      // 66).
+      if mayCampaign { campaign(isTransfer: true) } else { becomeFollower(nil, in: term) }
       effects.transfer = .unanswered(by: target)
     }
   }
 
-  /// Whether what is proposed goes into the log at once: this node leads, and hands over to nobody.
+  /// Whether proposals are appended immediately: this node is the leader and no transfer is in
+  /// progress.
   public var takesProposals: Bool {
     if case .some(.none) = role.leadership?.transfer { true } else { false }
   }
 
-  /// Writes wait until the hand-over is decided.
+  /// Queues proposals until the leadership transfer ends.
   mutating func park(_ proposals: [Proposal]) {
     guard case .leader(let leadership) = role else { return }
     switch leadership.transfer {
@@ -120,9 +121,9 @@ extension RaftNode {
       guard hasRoom(parked, proposals) else { return }
       role.leadership?.transfer = .catchingUp(
         to: target, deadline: deadline, parked: parked + proposals)
-    case .parting(let target, let deadline, let parked):
+    case .releasingAddress(let target, let deadline, let parked):
       guard hasRoom(parked, proposals) else { return }
-      role.leadership?.transfer = .parting(
+      role.leadership?.transfer = .releasingAddress(
         to: target, deadline: deadline, parked: parked + proposals)
     case .handedOver(let target, let deadline, let parked):
       guard hasRoom(parked, proposals) else { return }
@@ -133,14 +134,14 @@ extension RaftNode {
 
   private mutating func hasRoom(_ parked: [Proposal], _ more: [Proposal]) -> Bool {
     if parked.count + more.count <= settings.limits.parkedProposals { return true }
-    refuse(more, .overloaded)
+    reject(more, .overloaded)
     return false
   }
 
-  /// The leader wants this node to lead. No rehearsal, and the others' stickiness does not apply.
-  mutating func obey(_ order: TimeoutNow, from leader: NodeID) {
+  /// Campaigns immediately at the leader's request, bypassing pre-vote and leader stickiness.
+  mutating func handleTimeoutNow(_ request: TimeoutNow, from leader: NodeID) {
     guard case .follower(let follower) = role, follower.leader ?? leader == leader, mayCampaign,
-      log.holds(order.lastLog)
+      log.holds(request.lastLog)
     else { return }
     campaign(isTransfer: true)
   }

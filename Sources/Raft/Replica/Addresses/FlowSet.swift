@@ -2,14 +2,14 @@ internal import Determinism
 internal import NetworkTypes
 internal import PeerProtocol
 
-/// Connections, in order, and not more than are kept.
+/// A sorted set of connections, bounded by `Limits.flowsKept`.
 struct FlowSet: Sendable {
   private var members = SortedMap<Flow, Void>()
 
   var all: [Flow] { members.keys }
   var count: Int { members.count }
 
-  /// - Returns: false when it is there already, or there is no room.
+  /// - Returns: False if the flow is already present or the set is full.
   @discardableResult
   mutating func insert(_ flow: Flow) -> Bool {
     guard count < PeerProtocol.Limits.flowsKept, members[flow] == nil else { return false }
@@ -17,7 +17,7 @@ struct FlowSet: Sendable {
     return true
   }
 
-  /// - Returns: false when it is not there.
+  /// - Returns: False if the flow was not present.
   @discardableResult
   mutating func remove(_ flow: Flow) -> Bool { members.remove(flow) != nil }
 }

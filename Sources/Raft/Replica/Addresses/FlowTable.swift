@@ -2,27 +2,27 @@ internal import NetworkTypes
 internal import PeerProtocol
 internal import RaftTypes
 
-/// The connections of the newest known holder of the virtual IP, as far as it has reported them.
+/// The connections reported by the latest known holder of the virtual IP.
 ///
-/// Invariant: all of them are of one term; nothing of an earlier one is taken any more.
+/// Invariant: all belong to one term. Updates from earlier terms are ignored.
 struct FlowTable: Sendable {
   private(set) var flows = FlowSet()
   private var term = Term.zero
   private var sequence: UInt64 = 0
 
-  /// Takes an update as far as it is new. After a gap it is used all the same; what is missing
-  /// comes with the next whole update.
-  mutating func take(_ update: FlowUpdate) {
+  /// Applies an update unless it is stale. Sequence gaps are tolerated, because the next full
+  /// update fills them.
+  mutating func apply(_ update: FlowUpdate) {
     guard update.term > term || (update.term == term && update.sequence > sequence) else { return }
-    if update.isWhole || update.term > term { flows = FlowSet() }
+    if update.isFullUpdate || update.term > term { flows = FlowSet() }
     term = update.term
     sequence = update.sequence
     for flow in update.closed { flows.remove(flow) }
     for flow in update.opened { flows.insert(flow) }
   }
 
-  /// Empties the table for a node that holds the address in `term`, and is the newest holder then.
-  /// - Returns: whom it has to tell, in pieces that one message takes.
+  /// Empties the table when this node acquires the virtual IP in `term`.
+  /// - Returns: The previous holder's connections, in message-sized batches.
   mutating func inherit(in term: Term) -> [[Flow]] {
     let all = flows.all
     self = FlowTable()

@@ -4,66 +4,68 @@ package import PeerProtocol
 package import RaftTypes
 package import WriteAheadLog
 
-/// Decides what a sighting of another recovery epoch means for this node (decision 67).
+/// Decides how to react to a peer from another recovery epoch (decision 67).
 ///
-/// Only a later epoch that provably responds in a voter's place supersedes the node. Any other sign
-/// could be a drill or a forgery, and must not stop a healthy cluster, so it only alerts.
+/// This node is superseded only if a later epoch verifiably responds at a voter's address. Any
+/// other contact could be a recovery drill or a forgery and must not stop a healthy cluster, so it
+/// only raises an alert.
 package struct EpochMonitor: Sendable {
-  /// Something to log.
+  /// An epoch event to write to the node's log.
   package enum Event: Hashable, Sendable {
-    case superseded(Supersession)
+    case superseded(SupersedingEpoch)
     case alert(String)
   }
 
-  private struct Recent: Sendable {
-    let sighting: EpochSighting
+  private struct RecentReport: Sendable {
+    let report: EpochMismatchReport
     let expiry: Instant
   }
 
-  /// What must be durable.
+  /// The state that the caller must persist.
   package private(set) var record: EpochRecord
   private let node: NodeID
   private let disk: DiskIncarnation
   /// At most one for each member, and `Limits.incomingEpochs` others.
-  private var recent: [Recent] = []
+  private var recent: [RecentReport] = []
 
   package init(_ record: EpochRecord, node: NodeID, disk: DiskIncarnation) {
     (self.record, self.node, self.disk) = (record, node, disk)
   }
 
   /// Nil while the node may take part in consensus.
-  package var supersession: Supersession? { record.supersessions.first }
+  package var supersession: SupersedingEpoch? { record.supersessions.first }
 
-  /// Takes a handshake into account. They repeat about once a second while the other node runs.
+  /// Records a handshake with another epoch. These repeat about once a second while the other node
+  /// runs.
   package mutating func observe(
-    _ sighting: EpochSighting, in membership: Membership?, at now: Instant
+    _ report: EpochMismatchReport, in membership: Membership?, at now: Instant
   ) -> Event? {
-    let (own, other) = (record.cluster, sighting.cluster)
+    let (own, other) = (record.cluster, report.cluster)
     guard other.number == own.number, other != own, other.epoch >= own.epoch else { return nil }
-    let wasKnown = recent.contains { $0.sighting.cluster == other }
-    let isRemembered = remember(sighting, at: now)
-    // A node that is being filled replays old memberships, whose voters may be learners by now.
+    let wasKnown = recent.contains { $0.report.cluster == other }
+    let isRemembered = remember(report, at: now)
+    // A node that is catching up replays old memberships, whose voters may be learners by now.
     if let membership, membership.members[node]?.incarnation == disk,
-      membership.isVoter(sighting.node), sighting.source == .member, other.epoch > own.epoch
+      membership.isVoter(report.node), report.source == .member, other.epoch > own.epoch
     {
-      let supersession = Supersession(by: other, at: sighting.node)
+      let supersession = SupersedingEpoch(by: other, at: report.node)
       return record.add(supersession) ? .superseded(supersession) : nil
     }
-    return isRemembered && !wasKnown && state(of: other) == .seen ? .alert(remark(sighting)) : nil
+    return isRemembered && !wasKnown && state(of: other) == .seen ? .alert(warning(report)) : nil
   }
 
-  private mutating func remember(_ sighting: EpochSighting, at now: Instant) -> Bool {
-    let entry = Recent(sighting: sighting, expiry: now + Limits.epochAlert)
-    let isIncoming = sighting.source == .incoming
+  private mutating func remember(_ report: EpochMismatchReport, at now: Instant) -> Bool {
+    let entry = RecentReport(report: report, expiry: now + Limits.epochAlert)
+    let isIncoming = report.source == .incoming
     let index = recent.firstIndex {
-      $0.sighting.source == .incoming
-        ? isIncoming && $0.sighting.cluster == sighting.cluster
-        : !isIncoming && $0.sighting.node == sighting.node
+      $0.report.source == .incoming
+        ? isIncoming && $0.report.cluster == report.cluster
+        : !isIncoming && $0.report.node == report.node
     }
     if let index {
       recent[index] = entry
     } else if isIncoming,
-      recent.count(where: { $0.sighting.source == .incoming }) >= Limits.incomingEpochs
+      recent.count(where: { $0.report.source == .incoming }) >= Limits.incomingEpochs
     {
       return false
     } else {
@@ -72,12 +74,13 @@ package struct EpochMonitor: Sendable {
     return true
   }
 
-  /// The other epoch no longer responds at this member's address. A supersession stays.
+  /// Clears the alert for a member that no longer responds with another epoch. Does not undo a
+  /// supersession.
   package mutating func forget(_ member: NodeID) {
-    recent.removeAll { $0.sighting.source != .incoming && $0.sighting.node == member }
+    recent.removeAll { $0.report.source != .incoming && $0.report.node == member }
   }
 
-  /// Ends the alerts whose sightings have not been repeated.
+  /// Clears alerts for epochs that have not been seen recently.
   package mutating func expire(at now: Instant) { recent.removeAll { $0.expiry <= now } }
 
   /// Call this only once the dismissal is durable.
@@ -87,27 +90,27 @@ package struct EpochMonitor: Sendable {
 
   // MARK: Reporting
 
-  /// Every other epoch that the node knows, once.
+  /// All other known epochs, without duplicates.
   package var epochs: [EpochReport.Epoch] {
     var all = record.supersessions.map(\.epoch) + record.dismissed
-    for entry in recent where !all.contains(entry.sighting.cluster) {
-      all.append(entry.sighting.cluster)
+    for entry in recent where !all.contains(entry.report.cluster) {
+      all.append(entry.report.cluster)
     }
     return all.map { EpochReport.Epoch($0, state(of: $0)) }
   }
 
-  /// For the node's status, the most serious first, and one for each epoch.
-  package var remarks: [String] {
+  /// Status warnings, one per epoch, most serious first.
+  package var warnings: [String] {
     var shown = record.supersessions.map(\.epoch)
-    var remarks = record.supersessions.map(\.remark)
-    let dialed = recent.map(\.sighting).filter { $0.source != .incoming }
-    let alerts = (dialed + recent.map(\.sighting)).filter { state(of: $0.cluster) == .seen }
+    var warnings = record.supersessions.map(\.warning)
+    let dialed = recent.map(\.report).filter { $0.source != .incoming }
+    let alerts = (dialed + recent.map(\.report)).filter { state(of: $0.cluster) == .seen }
     // A dismissed epoch still explains why a member is unreachable.
-    for sighting in alerts + dialed where !shown.contains(sighting.cluster) {
-      shown.append(sighting.cluster)
-      remarks.append(remark(sighting))
+    for report in alerts + dialed where !shown.contains(report.cluster) {
+      shown.append(report.cluster)
+      warnings.append(warning(report))
     }
-    return Array(remarks.prefix(Limits.epochRemarks))
+    return Array(warnings.prefix(Limits.epochWarnings))
   }
 
   private func state(of epoch: ClusterID) -> EpochReport.State {
@@ -115,12 +118,12 @@ package struct EpochMonitor: Sendable {
     return record.supersessions.contains { $0.epoch == epoch } ? .superseding : .seen
   }
 
-  private func remark(_ sighting: EpochSighting) -> String {
-    let (other, number) = (sighting.cluster, sighting.node.number)
+  private func warning(_ report: EpochMismatchReport) -> String {
+    let (other, number) = (report.cluster, report.node.number)
     let subject =
-      sighting.source == .incoming
-      ? "was contacted by node \(number) at \(sighting.address)"
-      : "\(NodeStatus.rejectedRemark) node \(number)"
+      report.source == .incoming
+      ? "was contacted by node \(number) at \(report.address)"
+      : "\(NodeStatus.rejectedWarning) node \(number)"
     let fact = "\(subject): it is in recovery \(other.epochText)"
     guard state(of: other) != .dismissed else {
       return "\(fact), which was dismissed; rejoin that node, or run kvctl member remove \(number)"

@@ -3,10 +3,10 @@ internal import RaftCore
 internal import WriteAheadLog
 
 extension ReplicaState {
-  /// Leaves consensus, or with nil returns to it. The node then knows no leader, and everything
-  /// else follows from that: it is not ready, gives up the VIP, and cannot renew a service address.
-  mutating func setSupersession(_ supersession: Supersession?) {
-    supersededError = supersession.map { .superseded(settings.id, remark: $0.remark) }
+  /// Suspends participation in Raft, or resumes it if nil. A suspended node has no leader, so it is
+  /// not ready, releases the VIP, and cannot renew service addresses.
+  mutating func setSupersession(_ supersession: SupersedingEpoch?) {
+    supersededError = supersession.map { .superseded(settings.id, warning: $0.warning) }
     core.isSuspended = supersession != nil
   }
 }

@@ -2,19 +2,19 @@ package import BinaryCodec
 internal import EntryFormat
 package import RaftTypes
 
-/// A cluster that is about to be founded.
+/// The proposed initial state of a new cluster.
 package struct FoundingProposal: Hashable, Sendable {
   package let cluster: ClusterID
-  /// Every founder, on the disk that it had when this was proposed.
+  /// All founders, with their disk incarnations at the time of the proposal.
   package let membership: Membership
   package let time: LogTime
-  package let level: Level
-  /// The first command of the log. Nil: the first founder restores a backup instead, and the others
-  /// receive the state from it.
+  package let level: FeatureLevel
+  /// The first command in the log. Nil if the first founder restores a backup instead and
+  /// replicates the state to the others.
   package let command: Bytes?
 
   package init(
-    cluster: ClusterID, membership: Membership, time: LogTime, level: Level, command: Bytes?
+    cluster: ClusterID, membership: Membership, time: LogTime, level: FeatureLevel, command: Bytes?
   ) {
     self.cluster = cluster
     self.membership = membership
@@ -30,18 +30,19 @@ package struct FoundingProposal: Hashable, Sendable {
   }
 }
 
-/// What a founder keeps in its `founding` file, and tells the others, until it has a cluster.
+/// A founder's bootstrap state, stored in its `founding` file and reported to the other founders.
 package struct FoundingState: Hashable, Sendable {
   package let disk: DiskIncarnation
-  /// Its latest commitments, oldest first. Another founder may have founded an earlier one just
-  /// before this founder moved on, and needs this disk's vote, which takes that proposal's log.
+  /// The latest proposals that this founder committed to, oldest first. Earlier ones are kept
+  /// because another founder may already have created the cluster from one and need this node's
+  /// vote.
   private(set) var commitments: [FoundingProposal] = []
 
   private static let version: UInt8 = 1
 
   package init(disk: DiskIncarnation) { self.disk = disk }
 
-  package init(decoding bytes: Bytes) throws(DecodingFault) {
+  package init(decoding bytes: Bytes) throws(BinaryDecodingError) {
     var reader = ByteReader(bytes)
     let version = try reader.readUInt8()
     guard version == Self.version else { throw .unknown("version", value: UInt64(version)) }
@@ -54,7 +55,7 @@ package struct FoundingState: Hashable, Sendable {
       commitments.append(
         FoundingProposal(
           cluster: cluster, membership: membership, time: genesis.logTime,
-          level: Level(try reader.readUInt8()),
+          level: FeatureLevel(try reader.readUInt8()),
           command: try reader.readBool() ? try reader.readSized(limit: bytes.count) : nil))
     }
     try reader.finish()

@@ -2,36 +2,36 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import RaftTypes
 
-/// What a node says of itself, and a leader of its followers, when another one puts the cluster's
-/// status together.
+/// One node's contribution to the cluster status.
 ///
-/// Nodes of release 67a7e5d ask with no bytes and answer with the first two fields, whatever they
-/// are asked. Who asks with `question` gets the third and the status's remarks as well.
+/// Release 67a7e5d sends an empty request and always replies with the first two fields only. A
+/// request with `query` also gets the third field and the status warnings.
 struct NodeReport: Hashable, Sendable {
   let status: NodeStatus
   let holdsAddress: Bool
-  /// The voters that keep up, by a leader's word; empty of other nodes, nil of released ones.
-  let votersInStep: [NodeID]?
+  /// The voters that the leader considers up to date. Empty from a follower, and nil from release
+  /// 67a7e5d.
+  let upToDateVoters: [NodeID]?
 
-  static let question: Bytes = [1]
-  /// From level 4 on; the answer also has `NodeStatus.makesBackups` and `details`.
-  static let questionWithBackups: Bytes = [2]
+  static let query: Bytes = [1]
+  /// Used from feature level 4. The reply also includes `NodeStatus.makesBackups` and `details`.
+  static let queryWithBackups: Bytes = [2]
 
-  /// The answer to `question`.
-  func answer(to question: Bytes) -> Bytes {
+  /// Encodes the fields that `query` requests.
+  func encoded(to query: Bytes) -> Bytes {
     var writer = ByteWriter(capacity: 16 + status.encodedSize)
     writer.write(Self.version)
     writer.write(holdsAddress)
     status.write(to: &writer)
-    if !question.isEmpty {
-      let voters = votersInStep ?? []
+    if !query.isEmpty {
+      let voters = upToDateVoters ?? []
       writer.write(UInt32(voters.count))
       for voter in voters { writer.write(voter.number) }
-      let remarks = status.remarks.prefix(Limits.remarks)
-      writer.write(UInt32(remarks.count))
-      for remark in remarks { writer.write(text: remark.clipped(to: Limits.remark)) }
+      let warnings = status.remarks.prefix(Limits.warnings)
+      writer.write(UInt32(warnings.count))
+      for warning in warnings { writer.write(text: warning.clipped(to: Limits.warningBytes)) }
     }
-    if question == Self.questionWithBackups {
+    if query == Self.queryWithBackups {
       writer.write(status.makesBackups ?? false)
       status.details?.write(to: &writer)
     }
@@ -42,8 +42,7 @@ struct NodeReport: Hashable, Sendable {
 extension NodeReport {
   private static let version: UInt8 = 1
 
-  /// What another node answered.
-  init(decoding bytes: Bytes) throws(DecodingFault) {
+  init(decoding bytes: Bytes) throws(BinaryDecodingError) {
     var reader = ByteReader(bytes)
     let version = try reader.readUInt8()
     guard version == Self.version else {
@@ -52,25 +51,25 @@ extension NodeReport {
     holdsAddress = try reader.readBool()
     var status = try NodeStatus(from: &reader)
     guard reader.remaining > 0 else {
-      (self.status, votersInStep) = (status, nil)
+      (self.status, upToDateVoters) = (status, nil)
       return
     }
     var voters: [NodeID] = []
     for _ in 0..<(try reader.readCount(limit: Membership.most)) {
       voters.append(NodeID(try reader.readUInt64()))
     }
-    for _ in 0..<(try reader.readCount(limit: Limits.remarks)) {
-      status.remarks.append(try reader.readText(limit: Limits.remark))
+    for _ in 0..<(try reader.readCount(limit: Limits.warnings)) {
+      status.remarks.append(try reader.readText(limit: Limits.warningBytes))
     }
     if reader.remaining > 0 { status.makesBackups = try reader.readBool() }
     if reader.remaining > 0 { status.details = try NodeDetails(from: &reader) }
     try reader.finish()
-    (self.status, votersInStep) = (status, voters)
+    (self.status, upToDateVoters) = (status, voters)
   }
 }
 
 extension String {
-  /// The longest beginning of whole characters that fits.
+  /// Truncates to at most `bytes` UTF-8 bytes, at a character boundary.
   fileprivate func clipped(to bytes: Int) -> String {
     var text = self
     while text.utf8.count > bytes { text.removeLast() }

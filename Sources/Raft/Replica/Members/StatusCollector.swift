@@ -8,62 +8,62 @@ internal import RaftTypes
 
 /// Builds this node's status, and the cluster's from the reports of all members.
 struct StatusCollector: Sendable {
-  private struct Collection: Sendable {
+  private struct PendingRequest: Sendable {
     let deadline: Instant
     var reports: SortedMap<NodeID, NodeReport>
   }
 
-  var copies = MemberCopies()
+  var duplicates = DuplicateNodeTracker()
   /// Why this node's backups fail.
-  var backupFault: String?
-  var host: (details: NodeDetails, remarks: [String])?
-  private var collections = SortedMap<Ticket, Collection>()
+  var backupError: String?
+  var host: (details: NodeDetails, warnings: [String])?
+  private var pending = SortedMap<RequestID, PendingRequest>()
 
   var nextDeadline: Instant {
-    collections.isEmpty
-      ? .distantFuture : collections.values.reduce(.distantFuture) { min($0, $1.deadline) }
+    pending.isEmpty
+      ? .distantFuture : pending.values.reduce(.distantFuture) { min($0, $1.deadline) }
   }
 
-  func expired(at now: Instant) -> [Ticket] {
-    collections.filter { now >= $0.1.deadline }.map(\.0)
+  func expired(at now: Instant) -> [RequestID] {
+    pending.filter { now >= $0.1.deadline }.map(\.0)
   }
 
   /// Asks every member for its report.
   /// - Returns: whether all reports are in.
   mutating func begin(
-    _ ticket: Ticket, id: UInt64, _ own: NodeReport, _ node: inout ReplicaState
+    _ requestID: RequestID, id: UInt64, _ own: NodeReport, _ node: inout ReplicaState
   ) -> Bool {
-    collections[ticket] = Collection(
-      deadline: node.now + node.settings.statusPatience,
+    pending[requestID] = PendingRequest(
+      deadline: node.now + node.settings.statusTimeout,
       reports: SortedMap([(node.settings.id, own)]))
-    let question =
-      node.store.level > Level(3) ? NodeReport.questionWithBackups : NodeReport.question
+    let query =
+      node.store.level > FeatureLevel(3) ? NodeReport.queryWithBackups : NodeReport.query
     for peer in node.otherMembers {
-      node.send(.statusRequest(PeerCall(id: id, bytes: question)), to: peer)
+      node.send(.statusRequest(PeerCall(id: id, bytes: query)), to: peer)
     }
     return node.otherMembers.isEmpty
   }
 
   /// - Returns: whether all reports are in.
   mutating func receive(
-    _ bytes: Bytes, from peer: NodeID, for ticket: Ticket, _ node: inout ReplicaState
+    _ bytes: Bytes, from peer: NodeID, for requestID: RequestID, _ node: inout ReplicaState
   ) -> Bool {
     guard let report = try? NodeReport(decoding: bytes), report.status.id == peer else {
       return false
     }
-    _ = collections.update(ticket) { $0.reports[peer] = report }
-    return collections[ticket]?.reports.count ?? 0 > node.otherMembers.count
+    _ = pending.update(requestID) { $0.reports[peer] = report }
+    return pending[requestID]?.reports.count ?? 0 > node.otherMembers.count
   }
 
-  /// The status from the reports that are in.
+  /// Builds the cluster status from the reports received so far.
   mutating func finish(
-    _ ticket: Ticket, _ own: NodeStatus, behindNewest: [NodeID], _ node: inout ReplicaState
+    _ requestID: RequestID, _ own: NodeStatus, outdatedNodes: [NodeID], _ node: inout ReplicaState
   ) -> ClusterStatus? {
-    guard let reports = collections.remove(ticket)?.reports else { return nil }
+    guard let reports = pending.remove(requestID)?.reports else { return nil }
     let members = node.core.membership?.members ?? SortedMap()
     var nodes = members.values.map { member in
       var status = reports[member.id]?.status ?? Self.unreachable(member)
-      status.standing = node.standing(of: member.id)
+      status.standing = node.memberStatus(of: member.id)
       return status
     }
     if members[own.id] == nil { nodes.append(own) }
@@ -73,11 +73,11 @@ struct StatusCollector: Sendable {
       leader: node.core.leader, revision: node.store.revision,
       vip: node.settings.virtualAddress.map { VirtualAddressStatus(address: $0, holder: holder) },
       nodes: nodes, canLose: Self.spareVoters(reports, &node), level: node.store.level,
-      behindNewest: behindNewest)
+      behindNewest: outdatedNodes)
   }
 
-  /// How many more voters may fail before writes stop. Only the leader knows who keeps up with its
-  /// log, so without its report that is none.
+  /// The number of further voter failures that the cluster tolerates. Zero without the leader's
+  /// report, because only the leader tracks replication progress.
   private static func spareVoters(
     _ reports: SortedMap<NodeID, NodeReport>, _ node: inout ReplicaState
   ) -> Int {
@@ -87,8 +87,9 @@ struct StatusCollector: Sendable {
       guard let report = reports[voter], report.status.canStore else { return false }
       // The leader may not have noticed yet that the voter has restarted from an old copy.
       guard report.status.term >= leader.status.term else { return false }
-      // A leader of the first release does not say; then whoever has all committed entries counts.
-      return leader.votersInStep?.contains(voter)
+      // A leader on the first release does not report this list, so count voters that have all
+      // committed entries.
+      return leader.upToDateVoters?.contains(voter)
         ?? (report.status.lastIndex >= leader.status.commitIndex)
     }
   }
@@ -110,16 +111,16 @@ struct StatusCollector: Sendable {
       appliedIndex: node.store.appliedIndex,
       snapshotIndex: node.core.snapshot?.position.index ?? .zero, stateHash: node.store.stateHash,
       revision: node.store.revision, keys: UInt64(node.store.statistics.keys),
-      diskBytes: node.diskBytes, reachable: true, standing: node.standing(of: id))
+      diskBytes: node.diskBytes, reachable: true, standing: node.memberStatus(of: id))
     status.details = host?.details
-    status.remarks = (host?.remarks ?? []) + copies.remarks(of: id, at: node.now)
+    status.remarks = (host?.warnings ?? []) + duplicates.warnings(of: id, at: node.now)
     if let addressProblem { status.remarks.append(addressProblem) }
-    if node.diskIsFull { status.remarks.append(NodeStatus.diskFullRemark) }
-    if node.diskIsHung, !node.diskIsFull { status.remarks.append(NodeStatus.diskHungRemark) }
-    if node.hasSnapshotFailed { status.remarks.append(NodeStatus.snapshotFailedRemark) }
+    if node.diskIsFull { status.remarks.append(NodeStatus.diskFullWarning) }
+    if node.diskIsHung, !node.diskIsFull { status.remarks.append(NodeStatus.diskHungWarning) }
+    if node.hasSnapshotFailed { status.remarks.append(NodeStatus.snapshotFailedWarning) }
     status.makesBackups = node.settings.makesBackups
-    if node.memoryIsShort { status.remarks.append(NodeStatus.memoryFullRemark) }
-    if let backupFault { status.remarks.append("has a backup problem: \(backupFault.prefix(200))") }
+    if node.isMemoryLow { status.remarks.append(NodeStatus.memoryFullWarning) }
+    if let backupError { status.remarks.append("has a backup problem: \(backupError.prefix(200))") }
     if node.store.services.drained.contains(id) {
       status.remarks.append(
         "is drained; to return it to service, run kvctl node undrain \(id.number)")
@@ -138,8 +139,8 @@ struct StatusCollector: Sendable {
 }
 
 extension ReplicaState {
-  fileprivate func standing(of node: NodeID) -> Standing {
-    core.membership.map { Standing(of: node, in: $0) } ?? .stranger
+  fileprivate func memberStatus(of node: NodeID) -> MemberStatus {
+    core.membership.map { MemberStatus(of: node, in: $0) } ?? .stranger
   }
 
   fileprivate var statusRole: NodeStatus.Role {

@@ -3,52 +3,56 @@ internal import Determinism
 internal import RaftCore
 internal import RaftTypes
 
-/// The calls in progress, by ticket, and their deadlines.
+/// The calls in progress, by request ID, and their deadlines.
 struct CallTable: Sendable {
-  private var calls = TagTable<Call>()
-  /// Tickets by the time slice of their deadline. Finished ones stay until their slice has passed.
-  private var slices = SortedMap<UInt64, [Ticket]>()
-  private static let slice: UInt64 = 16_000_000
+  private var calls = TagTable<InFlightCall>()
+  /// Request IDs bucketed by deadline. Finished calls stay until their bucket expires.
+  private var buckets = SortedMap<UInt64, [RequestID]>()
+  private static let bucketWidth: UInt64 = 16_000_000
 
   var count: Int { calls.count }
-  var all: [(tag: Ticket, value: Call)] { calls.all }
+  var all: [(tag: RequestID, value: InFlightCall)] { calls.all }
 
-  mutating func add(_ call: Call) -> Ticket {
-    let ticket = calls.add(call)
-    let slice = call.deadline.nanoseconds / Self.slice
-    if slices.update(slice, { $0.append(ticket) }) == nil { slices[slice] = [ticket] }
-    return ticket
+  mutating func add(_ call: InFlightCall) -> RequestID {
+    let requestID = calls.add(call)
+    let bucket = call.deadline.nanoseconds / Self.bucketWidth
+    if buckets.update(bucket, { $0.append(requestID) }) == nil { buckets[bucket] = [requestID] }
+    return requestID
   }
 
   /// Nil if the call has ended.
-  subscript(ticket: Ticket) -> Call? { calls[ticket] }
-  func stage(of ticket: Ticket) -> Call.Stage? { calls.read(ticket) { $0.stage } }
-  func minIndex(of ticket: Ticket) -> LogIndex? { calls.read(ticket) { $0.call.minIndex } }
+  subscript(ticket: RequestID) -> InFlightCall? { calls[ticket] }
+  func stage(of requestID: RequestID) -> InFlightCall.Stage? { calls.read(requestID) { $0.stage } }
+  func minIndex(of requestID: RequestID) -> LogIndex? { calls.read(requestID) { $0.call.minIndex } }
 
-  mutating func move(_ ticket: Ticket, to stage: Call.Stage) {
-    calls.update(ticket) { $0?.stage = stage }
+  mutating func move(_ requestID: RequestID, to stage: InFlightCall.Stage) {
+    calls.update(requestID) { $0?.stage = stage }
   }
 
-  mutating func markResent(_ ticket: Ticket) { calls.update(ticket) { $0?.isResent = true } }
+  mutating func markResent(_ requestID: RequestID) {
+    calls.update(requestID) { $0?.isResent = true }
+  }
 
-  mutating func remove(_ ticket: Ticket) -> Call? { calls.remove(ticket) }
+  mutating func remove(_ requestID: RequestID) -> InFlightCall? { calls.remove(requestID) }
 
   /// Puts back the call that `remove` has just returned.
-  mutating func restore(_ call: Call, as ticket: Ticket) { calls.restore(call, as: ticket) }
-
-  /// Not before this instant does a deadline pass.
-  var nextDeadline: Instant {
-    guard let slice = slices.keys.first else { return .distantFuture }
-    return Instant(nanoseconds: (slice + 1) * Self.slice)
+  mutating func restore(_ call: InFlightCall, as requestID: RequestID) {
+    calls.restore(call, as: requestID)
   }
 
-  /// The calls whose time is over, in the order in which they came within each slice.
-  mutating func expired(at now: Instant) -> [Ticket] {
+  /// The end of the earliest deadline bucket.
+  var nextDeadline: Instant {
+    guard let bucket = buckets.keys.first else { return .distantFuture }
+    return Instant(nanoseconds: (bucket + 1) * Self.bucketWidth)
+  }
+
+  /// Returns the timed-out calls, in arrival order within each bucket.
+  mutating func expired(at now: Instant) -> [RequestID] {
     guard now >= nextDeadline else { return [] }
-    let current = now.nanoseconds / Self.slice
-    var due: [Ticket] = []
-    while let first = slices.keys.first, first < current {
-      due += slices.remove(first) ?? []
+    let current = now.nanoseconds / Self.bucketWidth
+    var due: [RequestID] = []
+    while let first = buckets.keys.first, first < current {
+      due += buckets.remove(first) ?? []
     }
     return due.filter { self[$0] != nil }
   }

@@ -26,7 +26,7 @@ extension ClientError {
     "the timeout expired before a leader received the request; allow more time (--timeout or "
       + "timeout_ms), and see `kvctl status` if this recurs"
   )
-  static let cutOff = transient(
+  static let isolated = transient(
     .noQuorum,
     "this node has had no leader for ten seconds, so its copy of the RBAC permissions may be "
       + "out of date; use another node"
@@ -45,7 +45,7 @@ extension ClientError {
     "the snapshot has not begun, because a majority of the voters is not storing log entries; see "
       + "`kvctl status` for disks that are full or do not respond")
   static let needsSubscription = badRequest("a watch must be sent as a streaming request")
-  static let namesCaller = badRequest("a client cannot specify the caller of a command")
+  static let callerNotAllowed = badRequest("a client cannot specify the caller of a command")
   static let logReplaced = unknown(
     .connectionLost,
     "a new leader's snapshot replaced the log; the request may or may not have been applied")
@@ -71,8 +71,8 @@ extension ClientError {
         + "disk space if needed", outcome: .notApplied, retryable: false)
   }
 
-  static func memoryFull(at level: Level) -> Self {
-    // Binaries of level 1 do not know that code.
+  static func memoryFull(at level: FeatureLevel) -> Self {
+    // Binaries at feature level 1 do not recognize `memoryFull`.
     ClientError(
       level > .first ? .memoryFull : .diskFull,
       "the leader has reached its memory.limit: delete keys and compact their history (kvctl "
@@ -80,9 +80,9 @@ extension ClientError {
       outcome: .notApplied, retryable: false)
   }
 
-  // MARK: Calls that are cut short
+  // MARK: Interrupted calls
 
-  static func stopping(during call: Call? = nil, leader: LeaderHint?) -> Self {
+  static func stopping(during call: InFlightCall? = nil, leader: LeaderHint?) -> Self {
     let isUnknown = call?.mayHaveHadEffect == true
     return ClientError(
       .stopping, "this node is stopping; use another node",
@@ -92,16 +92,16 @@ extension ClientError {
 
   /// - Parameter electionTimeout: a transfer that waited for less than this for a leader, perhaps
   ///   during another transfer, is no evidence of a lost quorum.
-  static func timeout(of call: Call, electionTimeout: TimeSpan) -> Self {
+  static func timeout(of call: InFlightCall, electionTimeout: TimeSpan) -> Self {
     switch call.stage {
     case .queued(let since):
       guard case .transferLeadership = call.call.request else { return .noQuorum }
       return call.deadline < since + electionTimeout ? .noLeaderInTime : .noQuorum
-    case .offered, .reading, .gathering:
+    case .proposed, .reading, .collectingStatus:
       let message = "no response in time: the leader may have lost its quorum; retry"
-      return call.stage == .offered && call.isWrite
+      return call.stage == .proposed && call.isWrite
         ? unknown(.timeout, message) : transient(.timeout, message)
-    case .scanning: return Scan.tooLate
+    case .scanning: return StoreJob.timeoutError
     case .ready(let index):
       return transient(
         .timeout,
@@ -122,26 +122,26 @@ extension ClientError {
     }
   }
 
-  static func linkLost(during call: Call) -> Self {
+  static func linkLost(during call: InFlightCall) -> Self {
     ClientError(
       .connectionLost,
       "the connection to the leader broke: the request may or may not have taken effect",
       outcome: call.hasEffect ? .unknown : .notApplied, retryable: !call.isWrite)
   }
 
-  static func leaderChanged(during call: Call, _ leader: LeaderHint?) -> Self {
+  static func leaderChanged(during call: InFlightCall, _ leader: LeaderHint?) -> Self {
     ClientError(
       .connectionLost,
       "the leader changed before it responded; the request may or may not have been applied",
       outcome: .unknown, retryable: !call.isWrite, leader: leader)
   }
 
-  static func unreadableCall(_ cause: DecodingFault) -> Self {
+  static func unreadableCall(_ cause: BinaryDecodingError) -> Self {
     badRequest(
       "cannot decode the forwarded request (\(cause)); check that all nodes run the same version")
   }
 
-  static func unreadableResponse(_ cause: DecodingFault) -> Self {
+  static func unreadableResponse(_ cause: BinaryDecodingError) -> Self {
     unknown(
       .internalError,
       "cannot decode the leader's response (\(cause)); check that all nodes run the same version")
@@ -175,8 +175,8 @@ extension ClientError {
   }
 
   /// Nil if the change only has to wait for a leader.
-  init?(_ refused: RefusedChange, leader: LeaderHint?) {
-    switch refused.reason {
+  init?(_ rejection: RejectedMembershipChange, leader: LeaderHint?) {
+    switch rejection.reason {
     case .notLeader: return nil
     case .changeUnderWay:
       self = .transient(

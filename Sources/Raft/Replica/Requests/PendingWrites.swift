@@ -1,26 +1,26 @@
 internal import RaftCore
 internal import RaftTypes
 
-/// Writes whose clients wait, from all terms in which this node led.
+/// Appended writes that await a response, from all terms in which this node was leader.
 ///
-/// One run for each leadership, in log order. A later leadership may write at the indexes of an
-/// earlier one that lost; which of the two is chosen is known only when the index commits.
+/// Each sequence is in log order. A later term may reuse the indexes of an earlier one, and which
+/// write wins is known only when the index commits.
 struct PendingWrites: Sendable {
-  /// What became of a write.
-  enum Fate: Sendable {
-    /// Its entry is being applied.
-    case applied(Ticket)
-    /// Another entry was committed in its place: it never happens (§5.3, Log Matching).
-    case overwritten(Ticket)
+  enum Outcome: Sendable {
+    /// The write's entry was committed and is being applied.
+    case applied(RequestID)
+    /// Another entry was committed at that index, so the write will never be applied (§5.3, Log
+    /// Matching).
+    case overwritten(RequestID)
   }
 
-  private struct Run: Sendable {
-    var writes: [Appended] = []
+  private struct WriteSequence: Sendable {
+    var writes: [AppendedProposal] = []
     var head = 0
 
     var isDone: Bool { head == writes.count }
 
-    mutating func settle(through index: LogIndex, _ body: (Appended) -> Void) {
+    mutating func settle(through index: LogIndex, _ body: (AppendedProposal) -> Void) {
       while head < writes.count, writes[head].position.index <= index {
         head += 1
         body(writes[head - 1])
@@ -32,35 +32,38 @@ struct PendingWrites: Sendable {
     }
   }
 
-  private var runs: [Run] = [Run()]
+  private var sequences: [WriteSequence] = [WriteSequence()]
 
-  var isEmpty: Bool { runs.count == 1 && runs[0].isDone }
+  var isEmpty: Bool { sequences.count == 1 && sequences[0].isDone }
 
-  mutating func add(_ write: Appended) {
-    let last = runs.count - 1
-    if let newest = runs[last].writes.last, newest.position.index >= write.position.index {
-      runs.append(Run(writes: [write]))
+  mutating func add(_ write: AppendedProposal) {
+    let last = sequences.count - 1
+    if let newest = sequences[last].writes.last, newest.position.index >= write.position.index {
+      sequences.append(WriteSequence(writes: [write]))
     } else {
-      runs[last].writes.append(write)
+      sequences[last].writes.append(write)
     }
   }
 
   /// Reports the writes whose outcome the committed entry at `position` decides.
-  mutating func settle(_ position: LogPosition, _ body: (Fate) -> Void) {
-    for i in runs.indices {
-      runs[i].settle(through: position.index) { write in
+  mutating func settle(_ position: LogPosition, _ body: (Outcome) -> Void) {
+    for i in sequences.indices {
+      sequences[i].settle(through: position.index) { write in
         body(write.position == position ? .applied(write.ticket) : .overwritten(write.ticket))
       }
     }
-    if runs.count > 1 { runs = runs.dropLast().filter { !$0.isDone } + runs.suffix(1) }
+    if sequences.count > 1 {
+      sequences = sequences.dropLast().filter { !$0.isDone } + sequences.suffix(1)
+    }
   }
 
-  /// A snapshot replaced the log up to `index`: whether these writes are in it cannot be told.
-  mutating func forget(through index: LogIndex) -> [Ticket] {
-    var tickets: [Ticket] = []
-    for i in runs.indices {
-      runs[i].settle(through: index) { tickets.append($0.ticket) }
+  /// Removes and returns the writes up to `index`, whose outcome is unknown because a snapshot
+  /// replaced the log.
+  mutating func forget(through index: LogIndex) -> [RequestID] {
+    var requestIDs: [RequestID] = []
+    for i in sequences.indices {
+      sequences[i].settle(through: index) { requestIDs.append($0.ticket) }
     }
-    return tickets
+    return requestIDs
   }
 }

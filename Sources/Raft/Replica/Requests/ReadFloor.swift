@@ -10,12 +10,12 @@ internal import RaftTypes
 /// after a crash not even the end of the log bounds what the node has served. A read index does
 /// (§6.4): it covers everything that was committed before it was requested.
 struct ReadFloor: Sendable {
-  /// Of the read that asks for it; those of requests start at 2^32.
-  static let ticket: Ticket = 3
+  /// The ID of the internal read that determines the floor. Client request IDs start at 2^32.
+  static let requestID: RequestID = 3
 
   /// Nil until a leader has confirmed a read, unless the last stop was clean.
   private(set) var index: LogIndex?
-  /// When to ask, once there is a leader.
+  /// When to request a read index, provided that there is a leader.
   private(set) var nextQuery: Instant
 
   init(_ index: LogIndex?, at now: Instant) {
@@ -38,7 +38,7 @@ struct ReadFloor: Sendable {
 
 extension ReplicaState {
   /// Whether the state may be older than one that this node has served.
-  var isRewound: Bool { readFloor.index.map { store.appliedIndex < $0 } ?? true }
+  var isReplayingLog: Bool { readFloor.index.map { store.appliedIndex < $0 } ?? true }
 
   var readFloorDeadline: Instant {
     readFloor.index == nil && core.leader != nil ? readFloor.nextQuery : .distantFuture
@@ -47,6 +47,6 @@ extension ReplicaState {
   mutating func queryReadFloorIfDue() {
     guard now >= readFloorDeadline else { return }
     readFloor.wasQueried()
-    queue.reads.append(ReadFloor.ticket)
+    queue.reads.append(ReadFloor.requestID)
   }
 }

@@ -1,4 +1,4 @@
-/// Values under tags that are never used twice, with constant-time access. Tags start at 2^32.
+/// A generational slot map with constant-time access by unique tags. Tags start at 2^32.
 struct TagTable<Value> {
   fileprivate struct Slot {
     var generation: UInt32 = 0

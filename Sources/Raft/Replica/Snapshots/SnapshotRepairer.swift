@@ -6,62 +6,64 @@ internal import RaftTypes
 /// Repairs a corrupt snapshot file with chunks of the other nodes' files. A newer snapshot, such as
 /// the leader's, makes the repair unnecessary and ends it.
 struct SnapshotRepairer: Sendable {
-  private var repair: SnapshotRepair?
+  private var repair: SnapshotRepairState?
 
   var nextDeadline: Instant { repair?.deadline ?? .distantFuture }
 
   mutating func begin(_ position: LogPosition, _ node: inout ReplicaState) {
     if let repair, repair.position.index >= position.index { return }
     // A chunk is read from a disk and crosses the network once.
-    repair = SnapshotRepair(position, patience: node.settings.consensus.electionMost)
-    node.effects.events.append(.mendingSnapshot(position))
-    node.effects.snapshots.append(.mend(position, nil))
+    repair = SnapshotRepairState(position, timeout: node.settings.consensus.electionMost)
+    node.effects.events.append(.repairSnapshot(position))
+    node.effects.snapshots.append(.repair(position, nil))
   }
 
   mutating func supersede(through position: LogPosition) {
     if let repair, repair.position.index <= position.index { self.repair = nil }
   }
 
-  /// How far the snapshot thread has come with the file.
+  /// Handles a progress report from the snapshot thread.
   mutating func progressed(
-    _ position: LogPosition, _ progress: MendingProgress, _ node: inout ReplicaState
+    _ position: LogPosition, _ progress: RepairProgress, _ node: inout ReplicaState
   ) {
     guard repair?.position == position else { return }
     switch progress {
-    case .going: node.effects.snapshots.append(.mend(position, nil))
+    case .inProgress: node.effects.snapshots.append(.repair(position, nil))
     case .missing(let offset):
-      repair?.miss(offset, among: node.otherMembers, at: node.now)
+      repair?.recordMissing(offset, among: node.otherMembers, at: node.now)
       request(&node)
-    case .stuck: repair?.rest(at: node.now)
-    case .whole:
-      node.effects.events.append(.mendedSnapshot(position, pieces: repair?.pieces ?? 0))
+    case .failed: repair?.backOff(at: node.now)
+    case .complete:
+      node.effects.events.append(.repairedSnapshot(position, chunks: repair?.chunks ?? 0))
       repair = nil
     }
   }
 
-  mutating func receive(_ piece: SnapshotPiece, from peer: NodeID, _ node: inout ReplicaState) {
-    if repair?.answered(piece, by: peer) == true {
-      node.effects.snapshots.append(.mend(piece.position, piece))
-    } else if repair?.isDenial(piece, by: peer) == true {
-      repair?.goOn(among: node.otherMembers, at: node.now)
+  mutating func receive(_ chunk: SnapshotRepairChunk, from peer: NodeID, _ node: inout ReplicaState)
+  {
+    if repair?.accept(chunk, by: peer) == true {
+      node.effects.snapshots.append(.repair(chunk.position, chunk))
+    } else if repair?.isEmptyReply(chunk, by: peer) == true {
+      repair?.tryNextPeer(among: node.otherMembers, at: node.now)
       request(&node)
     }
   }
 
   /// Tries the next node if one is silent, and all of them again after a pause.
   mutating func timedOut(_ node: inout ReplicaState) {
-    guard let position = repair?.position, case .resting? = repair?.stage else {
-      repair?.goOn(among: node.otherMembers, at: node.now)
+    guard let position = repair?.position, case .backingOff? = repair?.stage else {
+      repair?.tryNextPeer(among: node.otherMembers, at: node.now)
       return request(&node)
     }
-    repair?.beginAnew()
-    node.effects.snapshots.append(.mend(position, nil))
+    repair?.restart()
+    node.effects.snapshots.append(.repair(position, nil))
   }
 
   /// Requests the missing bytes from the peer that `repair` has just chosen, if any.
   private func request(_ node: inout ReplicaState) {
-    guard let repair, case .asking(let peer, let offset, _) = repair.stage else { return }
-    node.send(.pieceRequest(PieceRequest(position: repair.position, offset: offset)), to: peer)
+    guard let repair, case .requesting(let peer, let offset, _) = repair.stage else { return }
+    node.send(
+      .chunkRequest(SnapshotChunkRequest(position: repair.position, offset: offset)), to: peer)
   }
 }
 

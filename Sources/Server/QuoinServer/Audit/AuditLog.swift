@@ -10,16 +10,16 @@ internal import Synchronization
 /// The audit log of this node: a line of JSON for each event, in a file that rotates. A thread of
 /// its own writes it, so a failing disk stops nothing else.
 final class AuditLog: AuditSink, Sendable {
-  /// The file and four before it are kept.
-  private static let bytesOfFile = 64 << 20
-  private static let files = 5
+  /// The current file and four rotated ones are kept.
+  private static let rotationBytes = 64 << 20
+  private static let retainedFiles = 5
   /// Some 300,000 ordinary lines.
   private static let backlogBytes = 32 << 20
 
   private let path: String
   private let pool = NIOThreadPool(numberOfThreads: 1)
   private let log: Logger
-  /// Bytes that wait for the disk, and events that were dropped because too many did.
+  /// Bytes queued for writing, and the number of events dropped because the queue was full.
   private let backlog = Mutex((bytes: 0, dropped: 0))
 
   init(_ path: String, log: Logger) {
@@ -29,7 +29,7 @@ final class AuditLog: AuditSink, Sendable {
   }
 
   /// Throws unless the file can be written. A full disk does not keep a node from starting.
-  static func check(_ path: String) throws(StartFault) {
+  static func check(_ path: String) throws(StartError) {
     let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC | O_NONBLOCK, 0o600)
     let code = errno
     if file >= 0 { close(file) }
@@ -100,11 +100,11 @@ final class AuditLog: AuditSink, Sendable {
       log.error(
         "cannot write \(path): \(String(cString: strerror(errno))); an audit event was not logged")
     }
-    if lseek(file, 0, SEEK_END) >= Self.bytesOfFile { rotate() }
+    if lseek(file, 0, SEEK_END) >= Self.rotationBytes { rotate() }
   }
 
   private func rotate() {
-    for number in (1..<Self.files - 1).reversed() {
+    for number in (1..<Self.retainedFiles - 1).reversed() {
       rename("\(path).\(number)", "\(path).\(number + 1)")
     }
     rename(path, path + ".1")

@@ -11,7 +11,7 @@ struct ReplicaSet: Sendable {
   /// The name under which the others reach this replica.
   let host: String
   let secret: ClusterSecret
-  /// What the cluster is founded from; nil: it starts empty.
+  /// The backup from which a new cluster is restored, or nil to start empty.
   let backup: String?
   private let founderHosts: [String]
   private let ports: (client: UInt16, peer: UInt16)
@@ -20,7 +20,7 @@ struct ReplicaSet: Sendable {
   private static let furtherReplicas = 4
 
   /// Nil without `cluster.founders`.
-  init?(_ values: ConfigurationValues) throws(ConfigurationFault) {
+  init?(_ values: ConfigurationValues) throws(ConfigurationError) {
     guard let hosts = values.list(.clusterFounders) else {
       let dependent: [ConfigurationKey] = [.clusterSecret, .clusterRestore, .nodeName]
       guard dependent.allSatisfy({ values[$0] == nil }) else { throw .missing(.clusterFounders) }
@@ -29,11 +29,11 @@ struct ReplicaSet: Sendable {
     guard Set(hosts).count == hosts.count, (1...9).contains(hosts.count),
       hosts.allSatisfy(Self.isHost)
     else {
-      throw .unusable(
+      throw .invalidValue(
         .clusterFounders, hosts.joined(separator: ","), "1 to 9 distinct host names, without ports")
     }
     for key in [ConfigurationKey.tlsClients, .tlsMembers] where values[key] ?? "on" != "on" {
-      throw .contradiction(
+      throw .conflict(
         .clusterFounders, key, "replicas need TLS to authenticate with cluster.secret")
     }
     founderHosts = hosts
@@ -43,7 +43,7 @@ struct ReplicaSet: Sendable {
     secret = ClusterSecret(try values.required(.clusterSecret))
     backup = values[.clusterRestore].flatMap { $0.isEmpty ? nil : $0 }
     (id, host) = try Self.locate(
-      values[.nodeName] ?? ProcessFacts.hostName, id: values[.nodeID], among: hosts)
+      values[.nodeName] ?? ProcessMetadata.hostName, id: values[.nodeID], among: hosts)
   }
 
   private static func isHost(_ text: String) -> Bool {
@@ -54,8 +54,8 @@ struct ReplicaSet: Sendable {
 
   private static func locate(
     _ name: String, id: String?, among founders: [String]
-  ) throws(ConfigurationFault) -> (NodeID, String) {
-    let (own, first) = (NumberedName(name), NumberedName(founders[0]))
+  ) throws(ConfigurationError) -> (NodeID, String) {
+    let (own, first) = (OrdinalHostName(name), OrdinalHostName(founders[0]))
     let matches = founders.indices.filter { label(founders[$0]) == label(name) }
     var found: (number: UInt64, host: String)?
     if let index = founders.firstIndex(of: name) ?? (matches.count == 1 ? matches[0] : nil) {
@@ -68,7 +68,7 @@ struct ReplicaSet: Sendable {
       found = (UInt64(own.number - first.number + 1), first.host(own.number))
     }
     guard let found else {
-      throw .unusable(
+      throw .invalidValue(
         .nodeName, name,
         """
         a name listed in cluster.founders or one that continues their numbering; otherwise set \
@@ -77,7 +77,7 @@ struct ReplicaSet: Sendable {
       )
     }
     guard id == nil || id == "\(found.number)" else {
-      throw .contradiction(.nodeID, .clusterFounders, "\(name) is node \(found.number)")
+      throw .conflict(.nodeID, .clusterFounders, "\(name) is node \(found.number)")
     }
     return (NodeID(found.number), found.host)
   }
@@ -86,30 +86,30 @@ struct ReplicaSet: Sendable {
     IPAddress(host) == nil ? host.prefix { $0 != "." } : host[...]
   }
 
-  var own: MemberPlace { place(id, host) }
+  var own: MemberEndpoints { endpoints(id, host) }
   var isFounder: Bool { id.number <= founderHosts.count }
 
-  var founders: [MemberPlace] {
-    founderHosts.enumerated().map { place(NodeID(UInt64($0.offset + 1)), $0.element) }
+  var founders: [MemberEndpoints] {
+    founderHosts.enumerated().map { endpoints(NodeID(UInt64($0.offset + 1)), $0.element) }
   }
 
   /// The replicas that scaling up would add first. They may outlive all founders' volumes.
-  var successors: [MemberPlace] {
-    guard let first = NumberedName(founderHosts[0]) else { return [] }
+  var successors: [MemberEndpoints] {
+    guard let first = OrdinalHostName(founderHosts[0]) else { return [] }
     return (founderHosts.count..<founderHosts.count + Self.furtherReplicas).map {
-      place(NodeID(UInt64($0 + 1)), first.host(first.number + $0))
+      endpoints(NodeID(UInt64($0 + 1)), first.host(first.number + $0))
     }
   }
 
-  private func place(_ id: NodeID, _ host: String) -> MemberPlace {
-    MemberPlace(
+  private func endpoints(_ id: NodeID, _ host: String) -> MemberEndpoints {
+    MemberEndpoints(
       id: id, peerAddress: "\(HostPort(host: host, port: ports.peer))",
       clientAddress: "\(HostPort(host: host, port: ports.client))")
   }
 }
 
 /// A host name such as `quoin-2.peers.example`.
-private struct NumberedName {
+private struct OrdinalHostName {
   let stem: Substring
   let number: Int
   private let domain: Substring

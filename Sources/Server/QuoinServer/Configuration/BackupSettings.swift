@@ -8,27 +8,27 @@ struct BackupSettings: Hashable, Sendable {
   /// Seconds from one snapshot to the next.
   let every: UInt64
   let keep: Int
-  /// The program that copies the directory elsewhere; nil: none.
+  /// An optional program that copies the directory off-site.
   let command: String?
 
-  /// Nil: this node makes none.
-  static func read(_ values: ConfigurationValues) throws(ConfigurationFault) -> BackupSettings? {
+  /// Returns nil if backups are not configured.
+  static func read(_ values: ConfigurationValues) throws(ConfigurationError) -> BackupSettings? {
     let keys: [ConfigurationKey] = [.backupTo, .backupEvery, .backupKeep, .backupCommand]
     guard keys.contains(where: { values[$0] != nil }) else { return nil }
     let directory = try values.required(.backupTo)
     guard directory.hasPrefix("/") else {
-      throw .unusable(.backupTo, directory, "an absolute path, such as /var/backups/quoin")
+      throw .invalidValue(.backupTo, directory, "an absolute path, such as /var/backups/quoin")
     }
     let (every, keep) = (values[.backupEvery] ?? "24h", values[.backupKeep] ?? "7")
     guard let span = HistoryLimit.age(every) else {
-      throw .unusable(.backupEvery, every, "a duration such as 30m, 6h or 1d")
+      throw .invalidValue(.backupEvery, every, "a duration such as 30m, 6h or 1d")
     }
     guard let count = Int(keep), count > 0 else {
-      throw .unusable(.backupKeep, keep, "a number of snapshots, 1 or more")
+      throw .invalidValue(.backupKeep, keep, "a number of snapshots, 1 or more")
     }
     let command = values[.backupCommand]
     if let command, !command.hasPrefix("/") {
-      throw .unusable(.backupCommand, command, "the absolute path of a program")
+      throw .invalidValue(.backupCommand, command, "the absolute path of a program")
     }
     return BackupSettings(
       directory: directory, every: span.milliseconds / 1000, keep: count, command: command)

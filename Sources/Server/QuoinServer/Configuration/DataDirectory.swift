@@ -3,43 +3,42 @@ import Glibc
 import NodeConfig
 import RaftTypes
 
-/// Where a node's data is: beside its file, unless that names another place. So a data directory
-/// can be moved and copied with the file that lies in it.
+/// Locates a node's data: the configuration file's directory, unless `node.data` is set. A data
+/// directory can thus be moved or copied with its configuration.
 enum DataDirectory {
   /// - Parameters:
-  ///   - named: `node.data`, as the file has it.
+  ///   - configured: the value of `node.data`.
   ///   - file: the configuration file.
   static func path(
-    of node: NodeID, named: String?, in file: String?
-  ) throws(ConfigurationFault) -> String {
-    let folder = file.flatMap(folder)
-    let own = folder.flatMap { holdsNode($0) ? $0 : nil }
-    guard let named, !named.isEmpty else {
-      // One that lost its data has its name yet, as `kvctl cluster init` gives it. A file in
-      // /etc/quoin must not make that a data directory.
-      let isNamed = folder?.hasSuffix("/n\(node.number)") ?? false
-      guard let place = own ?? (isNamed ? folder : nil) else { throw .missing(.nodeData) }
-      return place
+    of node: NodeID, configured: String?, in file: String?
+  ) throws(ConfigurationError) -> String {
+    let directory = file.flatMap(directory)
+    let own = directory.flatMap { holdsNode($0) ? $0 : nil }
+    guard let configured, !configured.isEmpty else {
+      // An emptied data directory is recognized by the name that `kvctl cluster init` gave it.
+      // /etc/quoin must not be mistaken for one.
+      let isNamed = directory?.hasSuffix("/n\(node.number)") ?? false
+      guard let path = own ?? (isNamed ? directory : nil) else { throw .missing(.nodeData) }
+      return path
     }
-    // A file among a node's data that names another place was written before that was moved, or for
-    // what it was copied from.
-    guard let own, !isSame(own, named) else { return named }
-    guard access(named, F_OK) == 0 else { return own }
-    guard !holdsNode(named) else {
-      throw .unusable(
-        .nodeData, named,
+    // If a file inside a data directory names a different path, the directory was moved or copied.
+    guard let own, !isSame(own, configured) else { return configured }
+    guard access(configured, F_OK) == 0 else { return own }
+    guard !holdsNode(configured) else {
+      throw .invalidValue(
+        .nodeData, configured,
         "a single directory, but the configuration file is in another node's data directory, "
           + "\(own); choose one with \(ConfigurationKey.nodeData.flag)")
     }
-    return named
+    return configured
   }
 
-  /// Absolute; nil when there is no such file.
-  private static func folder(of file: String) -> String? {
+  /// The absolute path of the file's directory, or nil if the file does not exist.
+  private static func directory(of file: String) -> String? {
     guard let path = realpath(file, nil) else { return nil }
     defer { free(path) }
-    let whole = String(cString: path)
-    return whole.lastIndex(of: "/").map { String(whole[..<$0]) }
+    let resolved = String(cString: path)
+    return resolved.lastIndex(of: "/").map { String(resolved[..<$0]) }
   }
 
   private static func holdsNode(_ directory: String) -> Bool {
@@ -47,17 +46,17 @@ enum DataDirectory {
   }
 
   private static func isSame(_ one: String, _ other: String) -> Bool {
-    guard let first = place(one), let second = place(other) else { return false }
+    guard let first = fileID(one), let second = fileID(other) else { return false }
     return first == second
   }
 
-  /// What a directory is, whatever leads to it: its number and that of its file system.
-  private static func place(_ directory: String) -> [UInt64]? {
+  /// The directory's inode and device numbers.
+  private static func fileID(_ directory: String) -> [UInt64]? {
     let path = URL(filePath: directory).resolvingSymlinksInPath().path
-    let facts = try? FileManager.default.attributesOfItem(atPath: path)
-    return facts.map { facts in
+    let attributes = try? FileManager.default.attributesOfItem(atPath: path)
+    return attributes.map { attributes in
       [FileAttributeKey.systemFileNumber, .systemNumber].compactMap {
-        (facts[$0] as? NSNumber)?.uint64Value
+        (attributes[$0] as? NSNumber)?.uint64Value
       }
     }
   }

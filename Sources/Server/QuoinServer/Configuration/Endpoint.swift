@@ -17,10 +17,10 @@ struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ConfigurationValues {
-  func endpoint(_ key: ConfigurationKey) throws(ConfigurationFault) -> Endpoint {
+  func endpoint(_ key: ConfigurationKey) throws(ConfigurationError) -> Endpoint {
     let text = try required(key)
     guard let endpoint = Endpoint(text) else {
-      throw .unusable(key, text, "host:port, such as 127.0.0.1:7381 or [::1]:7381")
+      throw .invalidValue(key, text, "host:port, such as 127.0.0.1:7381 or [::1]:7381")
     }
     return endpoint
   }

@@ -8,14 +8,14 @@ extension HistoryLimit {
     comma, or all
     """
 
-  /// What `history.keep` says; nil: it cannot be understood.
-  init?(words: [String]) {
+  /// Parses `history.keep`. Returns nil if it is invalid.
+  init?(items: [String]) {
     self.init()
-    guard words != ["all"] else { return }
-    for word in words {
-      if let count = UInt64(word), count <= 1 << 40, revisions == nil {
+    guard items != ["all"] else { return }
+    for item in items {
+      if let count = UInt64(item), count <= 1 << 40, revisions == nil {
         revisions = count
-      } else if let span = Self.age(word), age == nil {
+      } else if let span = Self.age(item), age == nil {
         age = span
       } else {
         return nil
@@ -23,8 +23,8 @@ extension HistoryLimit {
     }
   }
 
-  static func age(_ word: String) -> TimeSpan? {
-    let text = DurationText(word.dropFirst(word.hasPrefix("+") ? 1 : 0))
+  static func age(_ item: String) -> TimeSpan? {
+    let text = DurationText(item.dropFirst(item.hasPrefix("+") ? 1 : 0))
     guard let unit = text.unit, unit != .milliseconds, let count = text.integer,
       (1...36_500).contains(count)
     else { return nil }

@@ -4,20 +4,20 @@ import NodeConfig
 /// Whether a node should lead. Elections ignore this; it works by leadership transfer.
 enum LeadershipPreference: Hashable, Sendable {
   case none
-  /// It hands leadership away, and holds no address.
+  /// The node transfers leadership away and holds no address.
   case witness
-  /// It asks for leadership once it has been a healthy follower for this long.
+  /// The node requests leadership after being a healthy follower for this long.
   case preferred(after: TimeSpan)
 
-  init(_ values: ConfigurationValues) throws(ConfigurationFault) {
+  init(_ values: ConfigurationValues) throws(ConfigurationError) {
     let witness = values[.nodeWitness] ?? "off"
     guard ["on", "off"].contains(witness) else {
-      throw .unusable(.nodeWitness, witness, "on or off")
+      throw .invalidValue(.nodeWitness, witness, "on or off")
     }
     guard witness == "off" else {
       let holding: [ConfigurationKey] = [.nodePreferred, .vipAddress, .addressesNetworks]
       if let key = holding.first(where: { values[$0] != nil }) {
-        throw .contradiction(.nodeWitness, key, "a witness cannot be leader or hold addresses")
+        throw .conflict(.nodeWitness, key, "a witness cannot be leader or hold addresses")
       }
       self = .witness
       return
@@ -30,7 +30,7 @@ enum LeadershipPreference: Hashable, Sendable {
     guard let number = duration.real, let unit = duration.unit,
       case let milliseconds = number * Double(unit.rawValue),
       (1000...86_400_000).contains(milliseconds)
-    else { throw .unusable(.nodePreferred, text, "a delay from 1s to 24h") }
+    else { throw .invalidValue(.nodePreferred, text, "a delay from 1s to 24h") }
     self = .preferred(after: .milliseconds(UInt64(milliseconds)))
   }
 }

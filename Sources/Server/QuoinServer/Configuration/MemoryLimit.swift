@@ -1,8 +1,8 @@
-/// How much memory a node may take before it refuses to take in more.
+/// The memory use at which a node rejects writes that add data.
 enum MemoryLimit: Hashable, Sendable {
   case bytes(UInt64)
-  /// Percent of what the machine has, or the control group that the node runs in.
-  case share(UInt64)
+  /// A percentage of the host's memory or of the node's cgroup limit.
+  case percent(UInt64)
 
   static let expected = "a size such as 2GiB or 800MiB, or a percentage of total memory such as 50%"
 
@@ -13,17 +13,17 @@ enum MemoryLimit: Hashable, Sendable {
     let unit = String(text.dropFirst(digits.count))
     if unit == "%" {
       guard number <= 100 else { return nil }
-      self = .share(number)
+      self = .percent(number)
     } else {
       guard let shift = shifts[unit], number <= 1 << (50 - shift) else { return nil }
       self = .bytes(number << shift)
     }
   }
 
-  func bytes(of all: UInt64) -> UInt64 {
+  func bytes(of total: UInt64) -> UInt64 {
     switch self {
     case .bytes(let bytes): bytes
-    case .share(let percent): all / 100 * percent
+    case .percent(let percent): total / 100 * percent
     }
   }
 }

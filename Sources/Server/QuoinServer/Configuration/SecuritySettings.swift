@@ -1,42 +1,42 @@
 import Certificates
 import NodeConfig
 
-/// Which connections are encrypted, and with what.
+/// The node's TLS modes and certificate options.
 struct SecuritySettings: Hashable, Sendable {
-  /// Nil: as the cluster's authority in the data directory says.
-  let clients: EncryptionModes.Mode?
-  let members: EncryptionModes.Mode?
-  let wishes: TLSWishes
+  /// Nil uses the mode stored with the cluster's CA in the data directory.
+  let clients: TLSModes.Mode?
+  let members: TLSModes.Mode?
+  let options: TLSOptions
 
   /// - Parameter hosts: names and addresses under which the node is reached.
   init(
     _ values: ConfigurationValues, node: UInt64, data: String, hosts: [String]
-  ) throws(ConfigurationFault) {
-    clients = try Self.word(values, .tlsClients)
-    members = try Self.word(values, .tlsMembers)
-    var files: TLSWishes.Files?
+  ) throws(ConfigurationError) {
+    clients = try Self.parse(values, .tlsClients)
+    members = try Self.parse(values, .tlsMembers)
+    var files: TLSOptions.CertificateFiles?
     if let certificate = values[.tlsCertificate] {
       files = .init(certificate: certificate, key: try values.required(.tlsKey))
     } else if values[.tlsKey] != nil {
       throw .missing(.tlsCertificate)
     }
-    wishes = TLSWishes(
-      folder: CertificateFolder(in: data), node: node, hosts: hosts, files: files,
-      userAuthority: values[.tlsUsers], asking: try Self.word(values, .tlsAsk) ?? .optional)
+    options = TLSOptions(
+      directory: CertificateDirectory(in: data), node: node, hosts: hosts, files: files,
+      userCA: values[.tlsUsers], clientAuth: try Self.parse(values, .tlsAsk) ?? .optional)
   }
 
-  /// What this node does, when its directory says that.
-  func modes(wanted: EncryptionModes) -> EncryptionModes {
-    EncryptionModes(clients: clients ?? wanted.clients, members: members ?? wanted.members)
+  /// The effective TLS modes: configured values override those stored in the data directory.
+  func modes(wanted: TLSModes) -> TLSModes {
+    TLSModes(clients: clients ?? wanted.clients, members: members ?? wanted.members)
   }
 
-  private static func word<Word: RawRepresentable & CaseIterable>(
+  private static func parse<Word: RawRepresentable & CaseIterable>(
     _ values: ConfigurationValues, _ key: ConfigurationKey
-  ) throws(ConfigurationFault) -> Word? where Word.RawValue == String {
+  ) throws(ConfigurationError) -> Word? where Word.RawValue == String {
     guard let text = values[key] else { return nil }
-    guard let word = Word(rawValue: text) else {
-      throw .unusable(key, text, Word.allCases.map(\.rawValue).joined(separator: ", "))
+    guard let choice = Word(rawValue: text) else {
+      throw .invalidValue(key, text, Word.allCases.map(\.rawValue).joined(separator: ", "))
     }
-    return word
+    return choice
   }
 }

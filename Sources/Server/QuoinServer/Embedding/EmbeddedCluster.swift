@@ -98,8 +98,8 @@ public final class EmbeddedCluster: Sendable {
     self.settings = settings
     self.logger = logger
     endpoints = cluster.nodes.map(\.file.client.description)
-    let folders = cluster.nodes.map { CertificateFolder(in: $0.data) }
-    caCertificateFile = folders.first(where: \.isMade)?.authorityFile
+    let directories = cluster.nodes.map { CertificateDirectory(in: $0.data) }
+    caCertificateFile = directories.first(where: \.hasCA)?.caFile
   }
 
   private static func check(nodes: Int, rootPassword: String?, settings: [String: String]) throws {
@@ -127,11 +127,11 @@ public final class EmbeddedCluster: Sendable {
     guard existing.nodes.isEmpty else { return (existing, []) }
     let ports = try (0..<2 * nodes).map { _ in try LoopbackPort() }
     let files = (0..<nodes).map { index in
-      NodeFile(
+      BasicNodeConfiguration(
         id: UInt64(index + 1), client: ports[index].address, peer: ports[nodes + index].address)
     }
     try ClusterCreation(
-      directory: directory, nodes: files, authority: rootPassword == nil ? nil : .made(),
+      directory: directory, nodes: files, ca: rootPassword == nil ? nil : .generate(),
       authentication: rootPassword.map { .password($0) } ?? .disabled
     ).run()
     return (try LocalCluster(directory: directory), ports)

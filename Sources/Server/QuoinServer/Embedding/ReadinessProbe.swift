@@ -44,31 +44,32 @@ struct ReadinessProbe {
     }
   }
 
-  private func request(_ encryption: Encryption?) async throws -> HTTPReply {
+  private func request(_ encryption: TLSConnector?) async throws -> HTTPReply {
     var request = HTTPRequest(.get, "/readyz")
     request.takesTimeout = false
-    // `Endpoint` and `ClientEncryption` name other types in this module.
+    // `Endpoint` names another type in this module.
     var target = ClientConfiguration(
       endpoints: [.init(host: node.file.client.host, port: node.file.client.port)]
     ).endpoints[0]
     target.isSecure = encryption != nil
     let connection = try await Connection.open(
       target, on: MultiThreadedEventLoopGroup.singleton, timeout: .seconds(5),
-      encryption: encryption ?? Encryption(.init())
+      encryption: encryption ?? TLSConnector(.init())
     ).get()
     defer { connection.close() }
     return try await connection.send(request, timeout: .seconds(5)).get()
   }
 
   /// Nil if the node accepts plaintext. It may require a client certificate, so one is issued.
-  private func encryption() throws -> Encryption? {
+  private func encryption() throws -> TLSConnector? {
     let values = try ConfigurationValues(file: node.configuration, settings: settings)
-    let folder = CertificateFolder(in: node.data)
-    guard try NodeConfiguration(values).security.modes(wanted: folder.wanted()).clients == .on
+    let directory = CertificateDirectory(in: node.data)
+    guard
+      try NodeConfiguration(values).security.modes(wanted: directory.desiredModes()).clients == .on
     else { return nil }
-    let root = try folder.authority()?.issue(to: .user("root"), at: Date(), life: 3600)
-    let trusted = try String(contentsOfFile: folder.authorityFile, encoding: .utf8)
-    return Encryption(
+    let root = try directory.ca()?.issue(to: .user("root"), at: Date(), validity: 3600)
+    let trusted = try String(contentsOfFile: directory.caFile, encoding: .utf8)
+    return TLSConnector(
       .init(authority: trusted, certificate: try root?.chainText, key: root?.keyText))
   }
 }

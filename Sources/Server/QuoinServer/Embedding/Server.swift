@@ -11,9 +11,9 @@ import RaftTypes
 public final class Server: Sendable {
   /// The address for clients, as `host:port`.
   public let endpoint: String
-  private let service: NodeService
+  private let service: NodeRunner
   private let task: Task<Void, any Error>
-  private let isOver = NIOLockedValueBox(false)
+  private let isFinished = NIOLockedValueBox(false)
 
   /// Starts a node, and returns once it listens. It serves requests once there is a leader.
   ///
@@ -39,17 +39,17 @@ public final class Server: Sendable {
   /// - Parameter ownsProcess: the process exits with the node, so its threads are not waited for.
   package init(_ configuration: NodeConfiguration, logger: Logger?, ownsProcess: Bool) async throws
   {
-    ProcessFacts.begin()
+    ProcessMetadata.recordStartTime()
     var standard: Logger {
       var log = Logger(label: "node \(configuration.id.number)")
       log.logLevel = configuration.logLevel
       return log
     }
     endpoint = configuration.client.description
-    service = NodeService(configuration, log: logger ?? standard, ownsProcess: ownsProcess)
+    service = NodeRunner(configuration, log: logger ?? standard, ownsProcess: ownsProcess)
     let running = try await service.start()
-    task = Task { [isOver] in
-      defer { isOver.withLockedValue { $0 = true } }
+    task = Task { [isFinished] in
+      defer { isFinished.withLockedValue { $0 = true } }
       try await running.value
     }
   }
@@ -86,5 +86,5 @@ public final class Server: Sendable {
   /// The event loop that runs consensus and all requests.
   package var eventLoop: any EventLoop { service.loop }
 
-  var hasStopped: Bool { isOver.withLockedValue { $0 } }
+  var hasStopped: Bool { isFinished.withLockedValue { $0 } }
 }

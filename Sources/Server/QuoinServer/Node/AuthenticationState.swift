@@ -21,11 +21,11 @@ final class AuthenticationState {
   private let log: Logger
   private var isMarked: Bool
   private var isEnabled: Bool
-  /// Whether the table can be believed when it says that authentication is disabled.
+  /// Whether the auth table is recent enough to be trusted if it shows authentication as disabled.
   private var isUpToDate: Bool
 
   init(
-    _ rights: RightsTable, for services: Services, directory: String, on loop: any EventLoop,
+    _ permissions: AuthTable, for services: Services, directory: String, on loop: any EventLoop,
     log: Logger
   ) {
     self.services = services
@@ -34,13 +34,13 @@ final class AuthenticationState {
     marker = directory + "/users-sign-in"
     isMarked = access(marker, F_OK) == 0
     isUpToDate = !isMarked
-    isEnabled = rights.isEnabled
+    isEnabled = permissions.isEnabled
     authenticator = UserAuthenticator(on: loop) {
       UInt64(max(0, Date().timeIntervalSince1970) * 1000)
     }
-    authenticator.update(rights)
+    authenticator.update(permissions)
     services.authenticator = authenticator
-    services.requiresAuthentication = rights.isEnabled || isMarked
+    services.requiresAuthentication = permissions.isEnabled || isMarked
   }
 
   func start() {
@@ -56,9 +56,9 @@ final class AuthenticationState {
     }
   }
 
-  func update(_ rights: RightsTable) {
-    authenticator.update(rights)
-    isEnabled = rights.isEnabled
+  func update(_ permissions: AuthTable) {
+    authenticator.update(permissions)
+    isEnabled = permissions.isEnabled
     publish()
   }
 

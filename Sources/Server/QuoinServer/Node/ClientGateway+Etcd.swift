@@ -12,7 +12,7 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-extension ClientGateway: EtcdPort {
+extension ClientGateway: EtcdNodeDelegate {
   var cluster: ClusterID? { replica?.replica.state.settings.cluster }
 
   var oldestRevision: Revision { replica?.replica.state.store.oldestRevision ?? Revision(1) }
@@ -23,15 +23,16 @@ extension ClientGateway: EtcdPort {
 
   var isEncrypted: Bool { security?.isForAllClients ?? false }
 
-  var view: ProtectedView { ProtectedView(replica?.view ?? Store().view()) }
+  var view: AccessControlledView { AccessControlledView(replica?.view ?? Store().view()) }
 
-  var memory: (used: UInt64, limit: UInt64) { (Memory.used ?? 0, memoryLimit) }
+  var memory: (used: UInt64, limit: UInt64) { (MemoryUsage.used ?? 0, memoryLimit) }
 
   func offload<Value: Sendable>(
     _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
   ) {
     guard let loop = replica?.eventLoop else { return }
-    // Emptied on the loop: what the closure holds must not be released on the worker.
+    // The box is emptied on the event loop, because the closure's captures must not be released on
+    // the worker.
     let waiting = NIOLoopBoundBox<((Value) -> Void)?>(completion, eventLoop: loop)
     scans?.run {
       let value = work()
@@ -70,18 +71,18 @@ private struct StreamedSnapshot: SnapshotContent {
     }
     if let raw = encoder?.next() { return framer.chunk(raw[...]) }
     defer { hasEnded = true }
-    return hasEnded ? nil : framer.ending
+    return hasEnded ? nil : framer.footer
   }
 }
 
-extension EtcdServer: DocumentAPI {
-  package func answer(
-    _ place: String, _ body: Bytes, _ credential: Credential?
-  ) -> (any DocumentSource)? {
-    begin(place, body, credential).map { EtcdDocuments($0) }
+extension EtcdServer: JSONGateway {
+  package func respond(
+    _ path: String, _ body: Bytes, _ credential: Credential?
+  ) -> (any GatewayResponseSource)? {
+    startGatewayCall(path, body, credential).map { EtcdJSONResponseSource($0) }
   }
 
-  package func describe(_ subject: DocumentSubject) -> (status: Int, document: Bytes) {
+  package func describe(_ subject: GatewayInfoEndpoint) -> (status: Int, document: Bytes) {
     switch subject {
     case .version: (200, version)
     case .health: health(withLeader: true)
@@ -90,20 +91,20 @@ extension EtcdServer: DocumentAPI {
   }
 }
 
-/// Between etcd's API and the server that passes its documents on.
-private final class EtcdDocuments: DocumentSource {
-  private let call: DocumentCall
+/// Adapts a call of etcd's JSON gateway to the HTTP server.
+private final class EtcdJSONResponseSource: GatewayResponseSource {
+  private let call: GatewayCall
 
-  init(_ call: DocumentCall) { self.call = call }
+  init(_ call: GatewayCall) { self.call = call }
 
-  var goesOn: Bool { call.goesOn }
+  var isStreaming: Bool { call.isStreaming }
 
-  func next(_ take: @escaping (DocumentPiece) -> Void) {
-    call.next { piece in
-      switch piece {
-      case .whole(let status, let bytes): take(.whole(status: status, bytes))
-      case .line(let bytes): take(.line(bytes))
-      case .end(let bytes): take(.end(bytes))
+  func next(_ completion: @escaping (GatewayResponseChunk) -> Void) {
+    call.next { chunk in
+      switch chunk {
+      case .complete(let status, let bytes): completion(.complete(status: status, bytes))
+      case .line(let bytes): completion(.line(bytes))
+      case .end(let bytes): completion(.end(bytes))
       }
     }
   }

@@ -8,15 +8,16 @@ import RaftCore
 import RaftTypes
 import Replica
 
-// What etcd's standard alerts and dashboard read, wherever Quoin has an equivalent.
+// The metrics used by etcd's standard alerts and dashboard, wherever Quoin has an equivalent.
 extension ClientGateway {
   func writeEtcdMetrics(to page: inout MetricsPage) {
     guard let loop = replica, let etcd else { return }
     writeServer(loop.replica, to: &page)
     loop.logTimes.write(
       "etcd_disk_wal_fsync_duration_seconds", "Latency of syncing log entries to disk.", to: &page)
-    // Memory is what runs out, and what makes the leader reject writes.
-    let used = Double(Memory.used ?? 0)
+    // Memory is Quoin's equivalent of etcd's backend quota: the leader rejects writes when it runs
+    // out.
+    let used = Double(MemoryUsage.used ?? 0)
     page.gauge("etcd_server_quota_backend_bytes", "The memory limit.", Double(memoryLimit))
     page.gauge("etcd_mvcc_db_total_size_in_bytes", "Memory that counts against the limit.", used)
     page.gauge(

@@ -8,23 +8,23 @@ import RaftCore
 import RaftTypes
 import Replica
 
-// docs/reference/METRICS.md lists them all, in the same words.
+// Keep the names and help texts in sync with docs/reference/METRICS.md.
 extension ClientGateway {
   func writeMetrics(to page: inout MetricsPage) {
-    ProcessFacts.write(to: &page, version: version)
+    ProcessMetadata.write(to: &page, version: version)
     processMetrics?(&page)
     guard let loop = replica else { return }
-    loop.turnTimes.write(
+    loop.iterationTimes.write(
       "quoin_loop_turn_seconds", "Duration of event-loop iterations.", to: &page)
     loop.logTimes.write(
       "quoin_log_sync_seconds", "Latency of syncing log entries to disk.", to: &page)
-    if let free = directory.flatMap(FreeSpace.bytes) {
+    if let free = directory.flatMap(FreeDiskSpace.bytes) {
       page.gauge("quoin_disk_free_bytes", "Free space on the data volume.", Double(free))
     }
     page.gauge(
       "quoin_backup_timestamp_seconds",
       "Unix time of this node's last backup or snapshot download; 0 if none.",
-      max(Double(backupTime), Double(backups?.made ?? 0)))
+      max(Double(backupTime), Double(backups?.lastSnapshotTime ?? 0)))
     page.gauge(
       "quoin_backup_failing",
       "1 while this node's backups are unrestorable, stale or not copied.",
@@ -32,7 +32,7 @@ extension ClientGateway {
     page.gauge(
       "quoin_certificate_end_timestamp_seconds",
       "Unix time when this node's first certificate expires; 0 if it has none.",
-      security?.end ?? 0)
+      security?.expiry ?? 0)
     page.gauge(
       "quoin_requests_open",
       "Streams, lock waiters and multi-step requests in progress, including their cleanup.",
@@ -87,7 +87,7 @@ extension ClientGateway {
       replica.leaseReads)
     page.counter(
       "quoin_recalled_entries_total", "Log entries read back from disk.",
-      replica.recalledEntries)
+      replica.entriesReadBack)
     page.gauge("quoin_store_revision", "Current revision.", Double(status.revision.number))
     page.gauge("quoin_store_keys", "Live keys.", Double(status.keys))
     page.gauge(
@@ -111,17 +111,17 @@ extension ClientGateway {
       Double(replica.ownStatus.diskBytes))
     page.gauge(
       "quoin_memory_short", "1 while the node is at its memory limit.",
-      replica.memoryIsShort ? 1 : 0)
+      replica.isMemoryLow ? 1 : 0)
     page.gauge("quoin_disk_full", "1 while the disk is full.", replica.isDiskFull ? 1 : 0)
     page.gauge(
       "quoin_vip_held", "1 while this node holds the virtual IP.", replica.holdsAddress ? 1 : 0)
-    guard address?.report.mode != AddressReport.Mode.none else { return }
+    guard address?.report.mode != VIPReport.Mode.none else { return }
     page.gauge(
       "quoin_vip_lacking", "1 while this node is leader but cannot acquire the virtual IP.",
-      replica.addressAbsence == nil ? 0 : 1)
+      replica.vipFailureReason == nil ? 0 : 1)
     page.gauge(
       "quoin_vip_obstructed", "1 while a problem on this host prevents holding the virtual IP.",
-      replica.addressObstacle == nil ? 0 : 1)
-    addressReport.write(to: &page)
+      replica.addressProblem == nil ? 0 : 1)
+    vipReport.write(to: &page)
   }
 }

@@ -15,55 +15,54 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// What the protocols show of a working node beside its keys: status, metrics and snapshot files.
-final class ClientGateway: RequestPort {
+/// Provides a running node's status, metrics and snapshot files to the client protocols.
+final class ClientGateway: HTTPNodeDelegate {
   let port: ReplicaPort
   weak var replica: ReplicaLoop<PosixFileSystem, PeerHub>?
-  /// How the node would hold the cluster's address.
-  var address: (any NodeAddress)?
-  /// Reads snapshot files for those who download them.
+  var address: (any VIPDriver)?
+  /// Reads snapshot files for downloads.
   var snapshots: SnapshotWorkers<PosixFileSystem>?
-  /// Where the node's data is.
+  /// The data directory.
   var directory: String?
-  /// When somebody last downloaded a snapshot to its end, in seconds since 1970.
+  /// The Unix time of the last complete snapshot download.
   var backupTime: time_t = 0
-  /// Nil: this node makes none.
+  /// Nil if backups are not configured.
   var backups: NodeBackups?
-  var security: NodeSecurity?
+  var security: NodeTLSManager?
   var reporter: StatusReporter?
-  var epochs: EpochService?
+  var epochs: RecoveryEpochService?
   weak var services: Services?
   weak var etcd: EtcdServer?
   /// Prepares large responses.
-  var scans: ScanWorker?
+  var scans: StoreJobWorkers?
   /// `memory.limit`, in bytes.
   var memoryLimit: UInt64 = 0
-  var version = ProcessFacts.version
+  var version = ProcessMetadata.version
   var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
 
   init(_ port: ReplicaPort) { self.port = port }
 
-  func read(_ wish: SnapshotWish, for taker: any SnapshotTaker) {
+  func read(_ request: SnapshotReadRequest, for receiver: any SnapshotChunkReceiver) {
     guard let snapshots, let loop = replica?.eventLoop,
-      let position = wish.position ?? replica?.replica.state.core.snapshot?.position
-    else { return taker.take(nil) }
+      let position = request.position ?? replica?.replica.state.core.snapshot?.position
+    else { return receiver.receive(nil) }
     let (waiting, this) = (
-      NIOLoopBound(taker, eventLoop: loop), NIOLoopBound(self, eventLoop: loop)
+      NIOLoopBound(receiver, eventLoop: loop), NIOLoopBound(self, eventLoop: loop)
     )
-    snapshots.read(position, at: wish.offset, wish.count) { piece in
+    snapshots.read(position, at: request.offset, request.count) { chunk in
       loop.execute {
-        if let piece, wish.offset + UInt64(piece.bytes.count) == piece.size {
+        if let chunk, request.offset + UInt64(chunk.bytes.count) == chunk.size {
           this.value.backupTime = time(nil)
         }
-        waiting.value.take(
-          piece.map { SnapshotPiece(position: position, size: $0.size, bytes: $0.bytes[...]) })
+        waiting.value.receive(
+          chunk.map { SnapshotFileChunk(position: position, size: $0.size, bytes: $0.bytes[...]) })
       }
     }
   }
 
-  var stamp: ReplyStamp { port.stamp }
+  var header: ReplyHeader { port.header }
 
-  var condition: NodeCondition {
+  var condition: NodeHealth {
     guard let replica = replica?.replica else {
       preconditionFailure("ClientGateway: asked before the node was built")
     }
@@ -71,22 +70,22 @@ final class ClientGateway: RequestPort {
     status.lastTerm = replica.state.core.log.last.term
     let hasLeader = replica.state.core.leader != nil
     let lag = replica.lag
-    let lack =
+    let lagReason =
       if lag > 0 {
         "\(lag) committed entries are not applied yet"
       } else if hasLeader, !replica.hasAppliedInTerm {
         "this node has not yet applied a log entry from the current leader"
-      } else if replica.isRewound {
+      } else if replica.isReplayingLog {
         "this node has not yet confirmed that its state is as new as before it was started"
       } else {
         ""
       }
-    return NodeCondition(
+    return NodeHealth(
       isAlive: true, disk: replica.state.settings.incarnation,
       cluster: replica.state.settings.cluster,
       status: status, oldestRevision: replica.state.store.oldestRevision,
       leader: replica.leaderHint,
-      lag: lag, isRewound: replica.isRewound,
+      lag: lag, isReplayingLog: replica.isReplayingLog,
       checks: [
         membership(of: replica),
         .init(
@@ -95,7 +94,7 @@ final class ClientGateway: RequestPort {
             ? ""
             : reporter?.exclusion.map { "this node \($0)" }
               ?? "no leader is known; check that a majority of the voters is running"),
-        .init(name: "caught_up", isPassed: lack.isEmpty, detail: lack),
+        .init(name: "caught_up", isPassed: lagReason.isEmpty, detail: lagReason),
         .init(
           name: "state", isPassed: replica.state.core.stateIsSound,
           detail: replica.state.core.stateIsSound
@@ -111,11 +110,12 @@ final class ClientGateway: RequestPort {
       ])
   }
 
-  private func membership(of replica: Replica) -> NodeCondition.Check {
+  private func membership(of replica: Replica) -> NodeHealth.Check {
     guard let membership = replica.state.core.membership else {
       return .init(
         name: "member", isPassed: false,
-        detail: "the data directory is new; waiting for data from the leader. " + WaitingPort.remedy
+        detail: "the data directory is new; waiting for data from the leader. "
+          + UninitializedNodePort.remedy
       )
     }
     let isMember = membership.members[replica.state.settings.id] != nil && !replica.state.isRemoved
@@ -127,19 +127,22 @@ final class ClientGateway: RequestPort {
 
   func holds(_ name: String) -> Bool? {
     guard name != "vip" else { return replica?.replica.holdsAddress }
-    // Also for an address that is not defined, so that no anonymous caller can list them.
+    // Undefined addresses also return false, so that anonymous callers cannot enumerate the defined
+    // ones.
     return IPAddress(name).map { replica?.replica.heldServiceAddresses.contains($0) == true }
   }
 
-  var addressReport: AddressReport {
-    var report = address?.report ?? AddressReport()
-    if let reason = replica?.replica.addressAbsence {
+  var vipReport: VIPReport {
+    var report = address?.report ?? VIPReport()
+    if let reason = replica?.replica.vipFailureReason {
       report.remark = "is leader but cannot acquire the VIP: \(reason)"
     }
     return report
   }
 
-  var addressLedger: AddressLedger { replica?.replica.state.store.addresses ?? AddressLedger() }
+  var vipClaimHistory: VIPClaimHistory {
+    replica?.replica.state.store.addresses ?? VIPClaimHistory()
+  }
 
   func announceAddress() { address?.announce() }
 

@@ -17,7 +17,7 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// A working node: the replica loop with everything it is wired to. On its event loop.
+/// A running cluster member: the replica loop and its I/O components. Confined to its event loop.
 final class Node: RunningNode {
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
@@ -27,24 +27,24 @@ final class Node: RunningNode {
   private let server: HTTPServer
   private let etcd: EtcdServer
   private let gateway: ClientGateway
-  private let address: any NodeAddress
-  private let services: ServiceHost?
+  private let address: any VIPDriver
+  private let services: ServiceAddressHost?
   private let storage: StorageWorker<PosixFileSystem>
   private let snapshots: SnapshotWorkers<PosixFileSystem>
-  private let scans: ScanWorker
+  private let scans: StoreJobWorkers
   private let files: PosixFileSystem
-  private let ended: EventLoopPromise<NodeEnding>
+  private let ended: EventLoopPromise<NodeExitReason>
   private let damaged: [LogPosition]
-  private var memory: MemoryWatch
-  private var nextLook: Scheduled<Void>?
-  private let relocation: Relocation?
-  private let security: NodeSecurity
+  private var memory: MemoryPressureMonitor
+  private var nextMemoryCheck: Scheduled<Void>?
+  private let relocation: MemberAddressUpdater?
+  private let security: NodeTLSManager
   private let authentication: AuthenticationState
   private let audit: AuditLog?
 
   init(
     _ configuration: NodeConfiguration, _ disk: RecoveredDisk, on loop: any EventLoop,
-    ended: EventLoopPromise<NodeEnding>, security: NodeSecurity, log: Logger
+    ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager, log: Logger
   ) throws {
     self.configuration = configuration
     (self.loop, self.log) = (loop, log)
@@ -52,19 +52,19 @@ final class Node: RunningNode {
     self.security = security
     files = disk.files
     damaged = disk.recovery.damaged
-    memory = MemoryWatch(configuration.memory, all: Memory.all)
+    memory = MemoryPressureMonitor(configuration.memory, total: MemoryUsage.total)
     let identity = disk.recovery.identity
     let target = NIOLoopBoundBox<ReplicaLoop<PosixFileSystem, PeerHub>?>(nil, eventLoop: loop)
-    let mailbox = Mailbox(
+    let mailbox = ReplicaMailbox(
       deliver: { inputs in
-        loop.execute { for input in inputs { target.value?.offer(input) } }
-      }, failed: { reason in loop.execute { ended.fail(StartFault.failed(reason)) } })
+        loop.execute { for input in inputs { target.value?.enqueue(input) } }
+      }, failed: { reason in loop.execute { ended.fail(StartError.failed(reason)) } })
     storage = StorageWorker(disk.log, on: disk.files, mailbox: mailbox)
     let settings = ReplicaSettings(configuration, disk)
     snapshots = SnapshotWorkers(
       on: disk.files, storage: storage, mailbox: mailbox,
       chunkBytes: settings.limits.chunkBytes, log: log)
-    scans = ScanWorker(mailbox)
+    scans = StoreJobWorkers(mailbox)
     var random = SystemRandomNumberGenerator()
     hub = PeerHub(
       on: loop,
@@ -72,7 +72,7 @@ final class Node: RunningNode {
         cluster: identity.cluster, node: identity.node, incarnation: identity.incarnation,
         process: random.next()),
       seed: random.next(), logger: log)
-    for place in disk.moved?.places ?? [] { hub.moved[place.id] = place.peerAddress }
+    for member in disk.moved?.places ?? [] { hub.addressOverrides[member.id] = member.peerAddress }
     let port = ReplicaPort(node: identity.node)
     gateway = ClientGateway(port)
     let requests = Services(port: port, environment: EventLoopEnvironment(loop))
@@ -85,76 +85,77 @@ final class Node: RunningNode {
     etcd = EtcdServer(on: loop, port: gateway, services: requests, settings: configuration.etcd)
     server.serveHTTP2 = etcd.serve
     security.secure(hub, server)
-    server.documents = etcd
-    address = try configuration.virtualAddress.table(
+    server.etcdGateway = etcd
+    address = try configuration.virtualAddress.makeDriver(
       for: identity, times: settings.consensus, server: server, on: loop, log: log)
     gateway.address = address
     replica = ReplicaLoop(
       eventLoop: loop,
       replica: Replica(
-        settings: settings, recovered: Recovered(disk.recovery, after: disk.shutdown),
+        settings: settings, recovered: RecoveredRaftState(disk.recovery, after: disk.shutdown),
         store: disk.store,
         seed: random.next(), at: BootClock.now(),
-        since: disk.began),
+        since: disk.startTime),
       port: port, links: hub, storage: storage, snapshots: snapshots, scans: scans,
       address: address, log: log)
-    let turns = replica
-    services = configuration.serviceSetting(identity, on: loop, log: log).map { setting in
-      var setting = setting
-      setting.values = { [weak turns] in turns?.replica.state.store.registrations(under: $0) ?? [] }
-      return ServiceHost(setting) { [weak turns] in turns?.offer($0) }
+    let replicaLoop = replica
+    services = configuration.serviceAddressContext(identity, on: loop, log: log).map { context in
+      var context = context
+      context.values = { [weak replicaLoop] in
+        replicaLoop?.replica.state.store.registrations(under: $0) ?? []
+      }
+      return ServiceAddressHost(context) { [weak replicaLoop] in replicaLoop?.enqueue($0) }
     }
     replica.services = services
     target.value = replica
     gateway.replica = replica
     relocation = disk.moved.map { [gateway] in
-      Relocation($0, disk.files, gateway, on: loop, log: log)
+      MemberAddressUpdater($0, disk.files, gateway, on: loop, log: log)
     }
-    wire(disk)
+    connectComponents(disk)
   }
 
-  /// Lets the parts know each other.
-  private func wire(_ disk: RecoveredDisk) {
+  private func connectComponents(_ disk: RecoveredDisk) {
     gateway.snapshots = snapshots
     gateway.security = security
     gateway.version = configuration.version
     gateway.reporter = StatusReporter(gateway, configuration.leadership, on: loop)
-    gateway.epochs = EpochService(disk, on: loop, log: log)
+    gateway.epochs = RecoveryEpochService(disk, on: loop, log: log)
     gateway.epochs?.didChange = { [weak gateway] in
-      gateway?.replica?.offer(.superseded($0))
-      gateway?.reporter?.publishRemarks()
+      gateway?.replica?.enqueue(.superseded($0))
+      gateway?.reporter?.publishWarnings()
     }
     security.memberHosts = { [weak replica, id = configuration.id] in
       let own = replica?.replica.state.core.membership?.members[id]
       return own.flatMap { Endpoint($0.clientAddress) }.map { [$0.host] } ?? []
     }
     server.sharedSettings = configuration.sharedSettings
-    (gateway.etcd, gateway.scans, gateway.memoryLimit) = (etcd, scans, memory.limitInForce)
+    (gateway.etcd, gateway.scans, gateway.memoryLimit) = (etcd, scans, memory.effectiveLimit)
     if let settings = configuration.backups {
       let backups = NodeBackups(
-        settings, disk.recovery.identity, memoryLimit: memory.limitInForce, on: loop, log: log)
+        settings, disk.recovery.identity, memoryLimit: memory.effectiveLimit, on: loop, log: log)
       backups.gateway = gateway
       backups.state = { [weak replica] in replica?.replica.backup }
-      backups.failureChanged = { [weak replica] in replica?.offer(.backupFault($0)) }
-      replica.followEntries = backups.take
-      replica.didQuarantine = backups.distrust
+      backups.failureChanged = { [weak replica] in replica?.enqueue(.backupError($0)) }
+      replica.onEntriesApplied = backups.append
+      replica.didQuarantine = backups.invalidate
       gateway.backups = backups
     }
     server.services.audit = audit
     gateway.services = server.services
     gateway.processMetrics = configuration.processMetrics
-    replica.followRights = authentication.update
+    replica.onPermissionsChange = authentication.update
     gateway.directory = disk.files.root
-    address.offer = { [weak replica] in replica?.offer($0) }
+    address.submit = { [weak replica] in replica?.enqueue($0) }
     replica.delegate = self
     hub.delegate = self
   }
 
   func listen() -> EventLoopFuture<Void> {
-    Listening.start(hub, server, configuration, on: loop, log: log).assumeIsolated().flatMap {
+    NodeListeners.start(hub, server, configuration, on: loop, log: log).assumeIsolated().flatMap {
       self.address.start()
     }.map {
-      for position in self.damaged.prefix(1) { self.replica.offer(.snapshotDamaged(position)) }
+      for position in self.damaged.prefix(1) { self.replica.enqueue(.snapshotDamaged(position)) }
       self.services?.releaseLeftovers()
       self.replica.start()
       self.authentication.start()
@@ -173,25 +174,26 @@ final class Node: RunningNode {
 
   func stop() {
     log.notice("shutting down after handing over leadership and addresses")
-    replica.offer(.stop)
+    replica.enqueue(.stop)
   }
 
   private func watchMemory() {
-    lookAtMemory()
-    nextLook = loop.assumeIsolated().scheduleTask(in: .milliseconds(250)) { [weak self] in
+    checkMemory()
+    nextMemoryCheck = loop.assumeIsolated().scheduleTask(in: .milliseconds(250)) { [weak self] in
       self?.watchMemory()
     }
   }
 
-  private func lookAtMemory() {
-    guard let used = Memory.used, memory.look(used: used, available: Memory.available) else {
+  private func checkMemory() {
+    guard let used = MemoryUsage.used, memory.update(used: used, available: MemoryUsage.available)
+    else {
       return
     }
-    replica.offer(.memoryShort(memory.isShort))
-    if memory.isShort {
+    replica.enqueue(.memoryLow(memory.isUnderPressure))
+    if memory.isUnderPressure {
       log.error(
         """
-        memory use is \(used >> 20) MiB, and memory.limit is \(memory.limitInForce >> 20) MiB: \
+        memory use is \(used >> 20) MiB, and memory.limit is \(memory.effectiveLimit >> 20) MiB: \
         while it is leader, this node accepts only deletions and compactions
         """
       )
@@ -201,7 +203,7 @@ final class Node: RunningNode {
   }
 
   func close() -> EventLoopFuture<Void> {
-    nextLook?.cancel()
+    nextMemoryCheck?.cancel()
     relocation?.stop()
     gateway.reporter?.stop()
     let released = address.stop()
@@ -214,10 +216,10 @@ final class Node: RunningNode {
       self.gateway.epochs?.stop() ?? self.loop.makeSucceededVoidFuture()
     }.flatMap {
       let backedUp = self.gateway.backups?.stop() ?? self.loop.makeSucceededVoidFuture()
-      // The others know that this node is gone, so what follows delays nobody. The log comes first,
-      // because a snapshot must not be ahead of it.
+      // Peer connections are closed, so the remaining steps delay no other node. The log is flushed
+      // first, because a snapshot must not be ahead of it.
       let written = self.loop.makePromise(of: Void.self)
-      let last = self.replica.replica.lastSnapshot
+      let last = self.replica.replica.shutdownSnapshot
       let shutdown = self.replica.replica.cleanShutdown
       let (snapshots, files, log) = (self.snapshots, self.files, self.log)
       self.gateway.port.abandonAll()
@@ -236,27 +238,27 @@ final class Node: RunningNode {
 
 extension Node: ReplicaLoopDelegate {
   func stopped() { ended.succeed(.stopped) }
-  func failed(_ fault: ReplicaFault) {
-    switch fault {
-    case .diverged, .unknownLevel: ended.fail(StartFault.failed(fault.sentence))
-    case .oldCopy:
-      log.error("\(fault.sentence)")
-      ended.succeed(.oldCopy)
+  func failed(_ error: ReplicaError) {
+    switch error {
+    case .diverged, .unknownLevel: ended.fail(StartError.failed(error.message))
+    case .diskRolledBack:
+      log.error("\(error.message)")
+      ended.succeed(.staleDisk)
     }
   }
 }
 
 extension Node: PeerHubDelegate {
   func peerHub(_ hub: PeerHub, received frame: PeerFrame, from peer: NodeID) {
-    replica.offer(.frame(frame, from: peer))
+    replica.enqueue(.frame(frame, from: peer))
   }
   func peerHubFinishedReading(_ hub: PeerHub) {}
   func peerHubChangedGuardedSockets(_ hub: PeerHub) {
-    let heirs = Heirs(
+    let noticeRecipients = ReleaseNoticeRecipients(
       sockets: { [weak hub] in hub?.guardedSockets ?? [] },
-      word: { [weak hub] in hub?.lastWord($0) ?? [] })
-    address.heirsChanged(heirs)
-    services?.heirsChanged(heirs)
+      encode: { [weak hub] in hub?.encodeReleaseNotice($0) ?? [] })
+    address.setNoticeRecipients(noticeRecipients)
+    services?.setNoticeRecipients(noticeRecipients)
   }
   func peerHub(_ hub: PeerHub, connectedTo peer: NodeID) {
     gateway.reporter?.rejections[peer] = nil
@@ -264,29 +266,30 @@ extension Node: PeerHubDelegate {
     log.info("connected to node \(peer.number)")
   }
   func peerHub(
-    _ hub: PeerHub, met peer: NodeID, on disk: DiskIncarnation, understanding level: Level
+    _ hub: PeerHub, identified peer: NodeID, on disk: DiskIncarnation,
+    supporting level: FeatureLevel
   ) {
-    replica.offer(.peerLevel(peer, level))
-    replica.offer(.peerDisk(peer, disk))
+    replica.enqueue(.peerLevel(peer, level))
+    replica.enqueue(.peerDisk(peer, disk))
   }
-  func peerHub(_ hub: PeerHub, metCopyOf node: NodeID, at address: String) {
-    replica.offer(.copyMet(node, at: address))
+  func peerHub(_ hub: PeerHub, foundDuplicateOf node: NodeID, at address: String) {
+    replica.enqueue(.duplicateNode(node, at: address))
   }
-  func peerHub(_ hub: PeerHub, metOtherEpoch sighting: EpochSighting) {
-    gateway.epochs?.observe(sighting, in: replica.replica.state.core.membership)
+  func peerHub(_ hub: PeerHub, foundOtherEpoch observation: EpochMismatchReport) {
+    gateway.epochs?.observe(observation, in: replica.replica.state.core.membership)
   }
-  func peerHub(_ hub: PeerHub, takenInBy cluster: ClusterID) {
+  func peerHub(_ hub: PeerHub, admittedTo cluster: ClusterID) {
     preconditionFailure("Node: taken in by \(cluster), though it belongs to a cluster")
   }
   func peerHub(_ hub: PeerHub, disconnectedFrom peer: NodeID, _ loss: LinkLoss) {
-    replica.offer(.linkLost(peer, loss))
+    replica.enqueue(.linkLost(peer, loss))
   }
-  func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: LinkFailure) {
-    gateway.reporter?.note(failure, of: peer)
+  func peerHub(_ hub: PeerHub, cannotReach peer: NodeID, _ failure: PeerLinkError) {
+    gateway.reporter?.record(failure, of: peer)
     if case .unreachable = failure { gateway.epochs?.forget(peer) }
     switch failure {
     case .refused(.unknownMember(configuration.id)):
-      replica.offer(.rejected(by: peer))
+      replica.enqueue(.rejected(by: peer))
       log.error(
         """
         node \(peer.number) reports that this node was removed from the cluster; stop it, or \
@@ -294,15 +297,15 @@ extension Node: PeerHubDelegate {
         """)
     case .refused(.duplicateNode):
       log.error("node \(peer.number) reports a duplicate node ID: \(failure)")
-    case .refused, .unsuitable, .unreachable:
+    case .refused, .unexpectedPeer, .unreachable:
       log.warning("no connection to node \(peer.number): \(failure)")
     }
   }
 }
 
-extension ReplicaFault {
-  /// What happened and what to do.
-  var sentence: String {
+extension ReplicaError {
+  /// The cause and the remedy, for the operator.
+  var message: String {
     switch self {
     case .diverged(let index):
       "the nodes' key-value states differ at log index \(index.number), and no quorum agrees "
@@ -310,7 +313,7 @@ extension ReplicaFault {
     case .unknownLevel(let level, let index):
       "the cluster has been at feature level \(level) since index \(index.number), which "
         + "this binary does not support: upgrade kvnode; the data is untouched"
-    case .oldCopy(let copy):
+    case .diskRolledBack(let copy):
       """
       this data directory has lost acknowledged entries: its log ends at index \
       \(copy.end.number), but it acknowledged index \(copy.acknowledged.number). Either an old \
@@ -330,7 +333,7 @@ extension ReplicaSettings {
       peerAddress: configuration.advertised.peerAddress,
       virtualAddress: configuration.virtualAddress.text)
     history = configuration.history
-    addressTerms = configuration.virtualAddress.terms(configuration.consensus)
+    addressTerms = configuration.virtualAddress.leasePolicy(configuration.consensus)
     isWitness = configuration.leadership == .witness
     makesBackups = configuration.backups != nil
     supersession = disk.epochs.supersessions.first
@@ -339,10 +342,10 @@ extension ReplicaSettings {
 }
 
 extension HTTPAPI.Limits {
-  /// As many connections as there may be open files.
+  /// The default limits, with connections capped by the file descriptor limit.
   fileprivate static var ofThisProcess: Self {
     var limits = Self()
-    limits.connections = min(limits.connections, OpenFiles.forClients)
+    limits.connections = min(limits.connections, FileDescriptorLimit.forClients)
     return limits
   }
 }

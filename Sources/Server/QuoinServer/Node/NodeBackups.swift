@@ -11,24 +11,24 @@ import PosixStorage
 import RaftTypes
 import WriteAheadLog
 
-/// Gathers what the node applies for its backups, and has them written and copied. On the node's
-/// event loop.
+/// Collects applied entries and schedules the writing and copying of backups. Confined to the
+/// node's event loop.
 final class NodeBackups {
-  /// The node's state; nil while it has none to rely on.
+  /// Returns the node's state, or nil while it cannot be trusted.
   var state: () -> (SnapshotDescriptor, StoreView)? = { nil }
   var failureChanged: (String?) -> Void = { _ in }
   weak var gateway: ClientGateway?
-  /// Why backups fail; nil: they do not.
+  /// Why backups are failing, or nil if they work.
   private(set) var failure: String?
   /// When the newest snapshot was begun, in seconds since 1970.
-  var made: UInt64 { workers.report.made }
+  var lastSnapshotTime: UInt64 { workers.report.snapshotTime }
 
   private let directory: String
   private let workers: BackupWorkers<PosixFileSystem>
   private let memoryLimit: UInt64
   private let loop: any EventLoop
   private let log: Logger
-  private var command: BackupCommand?
+  private var command: BackupCommandRunner?
   private var entries: [Entry] = []
   private var bytes = 0
   private var secondsLeft = 0
@@ -46,38 +46,40 @@ final class NodeBackups {
     self.memoryLimit = memoryLimit
     self.loop = loop
     self.log = log
-    command = settings.command.map { BackupCommand($0, directory: settings.directory) }
+    command = settings.command.map { BackupCommandRunner($0, directory: settings.directory) }
     let files = PosixFileSystem(root: settings.directory)
-    // The node serves without it; the first backup says what is wrong.
+    // The node can serve without the directory; the first backup reports the error.
     try? files.makeRoot()
     workers = BackupWorkers(
       files, of: disk.node, in: disk.cluster, every: settings.every, keep: settings.keep, log: log)
   }
 
-  func take(_ applied: [Entry]) {
+  func append(_ applied: [Entry]) {
     entries += applied
     for entry in applied { bytes += EntryFormat.size(of: entry) }
     if bytes >= Backups.Limits.logBytes { submit() }
   }
 
-  /// The node's state was wrong, and so may be the snapshot and the hashes in its backups.
-  func distrust() {
+  /// Called when the node's state diverged, so its backed-up snapshot and hashes may be wrong too.
+  func invalidate() {
     confirmed = nil
-    workers.distrust("this node's key-value state differed from that of the majority")
+    workers.invalidateChain("this node's key-value state differed from that of the majority")
   }
 
-  /// Once a second from now on.
+  /// Runs periodic backup work and reschedules itself every second.
   func tick() {
     secondsLeft -= 1
     if secondsLeft <= 0 { submit() }
     confirm()
     command?.poll(version, now: loop.now)
     let stale = secondsUnconfirmed > Backups.Limits.unconfirmedSeconds ? Self.staleCause : nil
-    let now = workers.report.failure ?? command?.failure ?? stale
-    if let now, now != failure { log.error("backups to \(directory) are failing: \(now)") }
-    if now == nil, failure != nil { log.notice("backups to \(directory) work again") }
-    if now != failure { failureChanged(now) }
-    failure = now
+    let currentFailure = workers.report.failure ?? command?.failure ?? stale
+    if let currentFailure, currentFailure != failure {
+      log.error("backups to \(directory) are failing: \(currentFailure)")
+    }
+    if currentFailure == nil, failure != nil { log.notice("backups to \(directory) work again") }
+    if currentFailure != failure { failureChanged(currentFailure) }
+    failure = currentFailure
     // Just after each full second, so that a confirmation covers the whole second before it.
     let wait = 1005 - Int64(BackupBatch.wallClock.milliseconds % 1000)
     next = loop.assumeIsolated().scheduleTask(in: .milliseconds(wait)) { [weak self] in
@@ -92,7 +94,7 @@ final class NodeBackups {
     let deadline = loop.now + .seconds(seconds)
     let written = loop.makePromise(of: Bool.self)
     workers.stop(after: takeBatch()) { written.succeed(true) }
-    // What is on disk by then is worth copying.
+    // Stop waiting halfway, to leave time to copy the files written so far.
     loop.scheduleTask(in: .seconds(seconds / 2)) { written.succeed(false) }
     let done = loop.makePromise(of: Void.self)
     written.futureResult.assumeIsolated().whenSuccess { isWritten in
@@ -103,14 +105,15 @@ final class NodeBackups {
         self.log.error("the last backup to \(self.directory) failed: \(cause)")
       }
       let version = self.version
-      self.command?.hurry(version, now: self.loop.now)
+      self.command?.beginShutdown(version, now: self.loop.now)
       self.finishCopy(of: version, by: deadline, done)
     }
     return done.futureResult
   }
 
   private func finishCopy(
-    of version: BackupCommand.Version, by deadline: NIODeadline, _ done: EventLoopPromise<Void>
+    of version: BackupCommandRunner.Version, by deadline: NIODeadline,
+    _ done: EventLoopPromise<Void>
   ) {
     command?.poll(version, now: loop.now)
     if command?.isFinished(version) == false, loop.now < deadline {
@@ -129,9 +132,9 @@ final class NodeBackups {
   private static let staleCause =
     "this node has not been in sync with a quorum for \(Backups.Limits.unconfirmedSeconds) s"
 
-  private var version: BackupCommand.Version {
+  private var version: BackupCommandRunner.Version {
     let report = workers.report
-    return BackupCommand.Version(files: report.files, heartbeats: report.heartbeats)
+    return BackupCommandRunner.Version(files: report.files, heartbeats: report.heartbeats)
   }
 
   /// A node that is cut off applies nothing, just like one of an idle cluster. A linearizable read
@@ -140,11 +143,11 @@ final class NodeBackups {
     secondsUnconfirmed += 1
     guard !isConfirming, let services = gateway?.services else { return }
     isConfirming = true
-    let begun = BackupBatch.wallClock
+    let startTime = BackupBatch.wallClock
     services.synchronize(timeout: .seconds(5)) { [weak self] result in
       self?.isConfirming = false
       guard let self, case .success = result else { return }
-      (confirmed, secondsUnconfirmed) = (begun, 0)
+      (confirmed, secondsUnconfirmed) = (startTime, 0)
     }
   }
 
@@ -157,8 +160,8 @@ final class NodeBackups {
   private func takeBatch() -> BackupBatch? {
     defer { (entries, bytes) = ([], 0) }
     guard let (end, view) = state() else { return nil }
-    let used = Memory.used ?? .max
-    let canDecode = used < memoryLimit / 3 && used < (Memory.available ?? .max) / 2
+    let used = MemoryUsage.used ?? .max
+    let canDecode = used < memoryLimit / 3 && used < (MemoryUsage.available ?? .max) / 2
     return BackupBatch(entries, end, view, confirmed: confirmed, canDecode: canDecode)
   }
 }

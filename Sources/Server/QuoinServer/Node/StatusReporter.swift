@@ -11,15 +11,15 @@ import RaftCore
 import RaftTypes
 import Replica
 
-/// Tells the replica, once a second, what only the process knows for its status. On the node's
-/// event loop.
+/// Sends process-level status (host, uptime, backup age, lag) to the replica once a second.
+/// Confined to the node's event loop.
 final class StatusReporter {
   /// Why peers do not accept this node.
   var rejections = SortedMap<NodeID, String>()
   private(set) var lag = ReplicationLag()
   private unowned let gateway: ClientGateway
   private let loop: any EventLoop
-  private let host = ProcessFacts.hostName
+  private let host = ProcessMetadata.hostName
   private var next: Scheduled<Void>?
   private var details = NodeDetails()
 
@@ -40,7 +40,7 @@ final class StatusReporter {
 
   func stop() { next?.cancel() }
 
-  func note(_ failure: LinkFailure, of peer: NodeID) {
+  func record(_ failure: PeerLinkError, of peer: NodeID) {
     let epoch = gateway.replica?.replica.state.settings.cluster?.epoch ?? 0
     let cause: String? =
       switch failure {
@@ -61,9 +61,9 @@ final class StatusReporter {
         the cluster expects a different disk for this node ID; waiting for the leader to admit \
         the new disk
         """
-      case .refused, .unsuitable, .unreachable: nil
+      case .refused, .unexpectedPeer, .unreachable: nil
       }
-    rejections[peer] = cause.map { "\(NodeStatus.rejectedRemark) node \(peer.number): \($0)" }
+    rejections[peer] = cause.map { "\(NodeStatus.rejectedWarning) node \(peer.number): \($0)" }
   }
 
   /// The first rejection by a member.
@@ -72,20 +72,20 @@ final class StatusReporter {
     return rejections.first { members?[$0.0] != nil }?.1
   }
 
-  /// What is wrong between this node and its peers, the most serious first.
-  private var remarks: [String] {
-    (gateway.epochs?.monitor.remarks ?? []) + (rejection.map { [$0] } ?? [])
+  /// Problems between this node and its peers, the most serious first.
+  private var warnings: [String] {
+    (gateway.epochs?.monitor.warnings ?? []) + (rejection.map { [$0] } ?? [])
   }
 
   /// Why this node is excluded from consensus, or a member rejects it.
   var exclusion: String? {
-    remarks.first {
-      $0.hasPrefix(NodeStatus.supersededRemark) || $0.hasPrefix(NodeStatus.rejectedRemark)
+    warnings.first {
+      $0.hasPrefix(NodeStatus.supersededWarning) || $0.hasPrefix(NodeStatus.rejectedWarning)
     }
   }
 
   /// Updates the node's status without waiting for the next report.
-  func publishRemarks() { gateway.replica?.offer(.details(details, remarks: remarks)) }
+  func publishWarnings() { gateway.replica?.enqueue(.details(details, warnings: warnings)) }
 
   private func report() {
     guard let loop = gateway.replica else { return }
@@ -93,11 +93,13 @@ final class StatusReporter {
     let now = time(nil)
     details = NodeDetails()
     (details.host, details.version) = (host, gateway.version)
-    details.uptimeSeconds = ProcessFacts.uptimeSeconds
-    if let made = gateway.backups?.made, made > 0 {
+    details.uptimeSeconds = ProcessMetadata.uptimeSeconds
+    if let made = gateway.backups?.lastSnapshotTime, made > 0 {
       details.backupAgeSeconds = UInt64(clamping: now - Int(clamping: made))
     }
-    details.certificateSecondsLeft = gateway.security?.end.map { UInt64(max(0, $0 - Double(now))) }
+    details.certificateSecondsLeft = gateway.security?.expiry.map {
+      UInt64(max(0, $0 - Double(now)))
+    }
     if loop.replica.state.core.membership?.learners.contains(loop.replica.state.settings.id) == true
     {
       let applied = Int(clamping: loop.replica.state.store.appliedTime.milliseconds)
@@ -111,7 +113,7 @@ final class StatusReporter {
       seekLeadership(after: delay, loop.replica.state.core)
     }
     details.lagMilliseconds = lag.current?.milliseconds
-    publishRemarks()
+    publishWarnings()
   }
 
   private func seekLeadership(after delay: TimeSpan, _ core: RaftNode) {
@@ -134,7 +136,7 @@ final class StatusReporter {
 /// that the learner has every write that was acknowledged before it began. Entry timestamps could
 /// not tell an idle cluster from a broken link.
 struct ReplicationLag {
-  /// Nil until the first probe has had a tick's time.
+  /// Nil until the first probe succeeds or a full tick has passed.
   private(set) var current: TimeSpan?
   private var probeStart: Instant?
   /// The start of the last probe that succeeded.

@@ -1,12 +1,11 @@
 import Glibc
 
-/// Programs beside this one, and elsewhere.
+/// Locates executables.
 package enum Executable {
-  /// Whether this user may run it.
-  static func isThere(_ path: String) -> Bool { access(path, X_OK) == 0 }
+  static func isExecutable(_ path: String) -> Bool { access(path, X_OK) == 0 }
 
   /// The path of this process's own program (proc(5)).
-  static var own: String? {
+  static var currentPath: String? {
     var buffer = [CChar](repeating: 0, count: Int(PATH_MAX))
     let count = readlink("/proc/self/exe", &buffer, buffer.count)
     guard count > 0, count < buffer.count else { return nil }
@@ -14,8 +13,8 @@ package enum Executable {
   }
 
   /// The program of that name in the same directory.
-  package static func neighbour(_ name: String) -> String? {
-    guard let own, let slash = own.lastIndex(of: "/") else { return nil }
-    return String(own[...slash]) + name
+  package static func sibling(_ name: String) -> String? {
+    guard let currentPath, let slash = currentPath.lastIndex(of: "/") else { return nil }
+    return String(currentPath[...slash]) + name
   }
 }

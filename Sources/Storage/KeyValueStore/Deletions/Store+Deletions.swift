@@ -1,10 +1,9 @@
 internal import ClientProtocol
 internal import RaftTypes
 
-/// What a deletion took away.
-struct Deleted {
+struct DeletionResult {
   var count = 0
-  /// The keys as they were, if asked for.
+  /// The deleted key-value pairs, if the request asked for them.
   var previous: [KeyValue] = []
 
   var outcome: CommandResult.Outcome { .deleted(count: UInt64(count), previous: previous) }
@@ -14,37 +13,38 @@ struct Deleted {
 }
 
 extension Store {
-  /// How many keys one entry may bury one by one.
-  var mostDeletedSingly: Int { contents.level > .first ? deletedSingly : .max }
+  /// The maximum number of keys that one log entry deletes with individual tombstones.
+  var maxTombstonesPerEntry: Int { contents.level > .first ? tombstoneLimit : .max }
 
-  /// Deletes the keys of a range at `revision`, which the caller makes the store's if there were
-  /// any.
+  /// Deletes the keys in a range at `revision`. The caller must advance the store's revision if any
+  /// were deleted.
   ///
-  /// - Parameter singly: how many more keys this entry may bury one by one.
+  /// - Parameter tombstoneBudget: how many more tombstones this entry may create.
   mutating func remove(
-    _ delete: Delete, at revision: Revision, order: UInt16 = 0, singly: inout Int
-  ) -> Deleted {
+    _ delete: Delete, at revision: Revision, order: UInt16 = 0, tombstoneBudget: inout Int
+  ) -> DeletionResult {
     let count = delete.range.withBounds { contents.live.count(in: $0) }
-    guard count > 0 else { return Deleted() }
-    guard count <= singly else { return cut(delete, at: revision, order: order) }
-    singly -= count
-    return bury(delete, at: revision, order: order)
+    guard count > 0 else { return DeletionResult() }
+    guard count <= tombstoneBudget else { return deleteRange(delete, at: revision, order: order) }
+    tombstoneBudget -= count
+    return deleteWithTombstones(delete, at: revision, order: order)
   }
 
-  // A tombstone for each key.
-  private mutating func bury(_ delete: Delete, at revision: Revision, order: UInt16) -> Deleted {
-    var doomed: [Record] = []
+  private mutating func deleteWithTombstones(_ delete: Delete, at revision: Revision, order: UInt16)
+    -> DeletionResult
+  {
+    var records: [VersionRecord] = []
     contents.forEachLive(in: delete.range) { record in
-      doomed.append(record)
+      records.append(record)
       return true
     }
-    for record in doomed {
-      _ = contents.live.remove(Position(record.key))
+    for record in records {
+      _ = contents.live.remove(KeyPosition(record.key))
       if record.info.hasLease { detach(record.key, from: record.lease) }
-      let tombstone = Record.tombstone(
+      let tombstone = VersionRecord.tombstone(
         key: record.key, at: revision.number, order: order, superseding: record)
       contents.index.append(tombstone)
-      contents.graves.insert(tombstone)
+      contents.tombstones.insert(tombstone)
       contents.recordHash &+= tombstone.stateHash
       contents.liveBytes -= record.byteCount
       contents.historyBytes += record.byteCount + tombstone.byteCount
@@ -52,27 +52,29 @@ extension Store {
       garbage.append(supersededBy: tombstone)
       garbage.append(tombstone: tombstone)
     }
-    return Deleted(
-      count: doomed.count, previous: delete.wantsPrevious ? doomed.map { KeyValue($0) } : [])
+    return DeletionResult(
+      count: records.count, previous: delete.wantsPrevious ? records.map { KeyValue($0) } : [])
   }
 
-  // All of them at once.
-  private mutating func cut(_ delete: Delete, at revision: Revision, order: UInt16) -> Deleted {
-    let keys = delete.range.withBounds { contents.live.cut($0) }
-    let tally = keys.root.tally
-    contents.liveBytes -= tally.bytes
+  // Splits the whole range off the live tree, without tombstones.
+  private mutating func deleteRange(_ delete: Delete, at revision: Revision, order: UInt16)
+    -> DeletionResult
+  {
+    let keys = delete.range.withBounds { contents.live.removeRange($0) }
+    let stats = keys.root.stats
+    contents.liveBytes -= stats.bytes
     contents.deletions.append(
       RangeDeletion(revision: revision.number, range: delete.range, order: order, keys: keys))
     if contents.leases.implicitCount > 0 {
-      _ = keys.allSatisfy(in: Bounds(low: .start, high: nil)) { record in
-        if record.info.hasLease { vacated.append(record.lease) }
+      _ = keys.allSatisfy(in: KeyBounds(low: .start, high: nil)) { record in
+        if record.info.hasLease { detachedLeases.append(record.lease) }
         return true
       }
     }
-    var deleted = Deleted(count: tally.records)
+    var deleted = DeletionResult(count: stats.records)
     guard delete.wantsPrevious else { return deleted }
-    deleted.previous.reserveCapacity(tally.records)
-    var cursor = Cursor(keys, from: .start)
+    deleted.previous.reserveCapacity(stats.records)
+    var cursor = TreeCursor(keys, from: .start)
     while let record = cursor.record {
       deleted.previous.append(KeyValue(record))
       cursor.advance()
@@ -80,20 +82,21 @@ extension Store {
     return deleted
   }
 
-  /// Whether a compaction has given up what was deleted at this revision: see `Garbage.isDue`.
+  /// Whether compaction allows a range deletion at `revision` to be dropped. Mirrors
+  /// `GarbageQueue.isDue`.
   func mayDropDeletion(of revision: UInt64) -> Bool {
     let compacted = contents.compacted.number
-    return contents.keepsLast ? revision < compacted : revision <= compacted
+    return contents.keepsBoundaryDeletes ? revision < compacted : revision <= compacted
   }
 
-  /// Lets go of the next key that a compaction has caught up with, if its turn has come: behind
-  /// all versions that were superseded before.
+  /// Frees the next key of a compacted range deletion, once all versions superseded before it are
+  /// freed. Returns false if no key is eligible.
   mutating func dropDeletedKey() -> Bool {
     guard let due = contents.deletions.nextDue, mayDropDeletion(of: due),
       garbage.nextDue.map({ due < $0 }) ?? true, let record = contents.deletions.removeFirstKey()
     else { return false }
     contents.recordHash &-= record.stateHash
-    if record.info.hasLease, contents.live.find(Position(record.key))?.lease != record.lease {
+    if record.info.hasLease, contents.live.find(KeyPosition(record.key))?.lease != record.lease {
       contents.leases.detach(record.key, from: record.lease)
     }
     return true

@@ -3,58 +3,58 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// The leases, and which keys hang on them.
+/// The leases and their attached keys.
 ///
-/// They have a clock of their own, which stands in the state: the leader counts it on by its
-/// monotonic clock, and says in the log how far it has come (`LeaseOperation.pass`). The next
-/// leader goes on from there, so what is left of a lease survives a change of leaders, and no date
-/// on any machine ends one. The clock never runs ahead of time itself; that makes a lease live its
-/// whole time at least.
+/// Leases expire by a replicated lease clock. The leader advances it by its monotonic clock and
+/// records the value in the log (`LeaseOperation.pass`). The next leader continues from there, so
+/// remaining TTLs survive leader changes and wall clocks have no effect. The lease clock never runs
+/// ahead of real time, so a lease lasts at least its TTL.
 struct LeaseTable: StateTable {
-  struct Lease: Sendable {
+  struct LeaseState: Sendable {
     /// Milliseconds.
     let timeToLive: UInt64
-    /// By the leases' clock.
-    var end: UInt64
-    /// Whose quota it counts against; anybody who knows its ID may use it.
+    /// The expiry time on the lease clock, in milliseconds.
+    var expiry: UInt64
+    /// The user whose quota the lease counts against. Any user who knows the ID may use the lease.
     var owner: String?
-    /// It was made for one put with a time to live, and ends with its last key.
+    /// Whether the lease was created for a put with a TTL. Such a lease is removed with its last
+    /// key.
     var isImplicit = false
-    /// Orders the leases that end at the same reading of the clock. No part of the state: 0 in a
-    /// snapshot.
-    var renewal: UInt64 = 0
+    /// Breaks ties between leases with the same expiry time. Not replicated: 0 after a snapshot
+    /// restore.
+    var renewalSequence: UInt64 = 0
 
     /// The time to live, with `isImplicit` in its highest bit.
-    var storedTime: UInt64 { timeToLive | (isImplicit ? 1 << 63 : 0) }
+    var encodedTTL: UInt64 { timeToLive | (isImplicit ? 1 << 63 : 0) }
   }
 
-  /// A key that a lease takes along.
-  private struct Attachment: Comparable, Sendable {
+  /// A key that is deleted when its lease ends.
+  private struct KeyAttachment: Comparable, Sendable {
     let lease: UInt64
-    /// A copy: the bytes that a key came in belong to a whole entry of the log.
+    /// A copy, because a slice would retain the whole log entry's buffer.
     let key: [UInt8]
 
-    static func < (a: Attachment, b: Attachment) -> Bool {
+    static func < (a: KeyAttachment, b: KeyAttachment) -> Bool {
       a.lease != b.lease ? a.lease < b.lease : a.key.lexicographicallyPrecedes(b.key)
     }
   }
 
-  private(set) var leases = ChunkedMap<UInt64, Lease>()
-  /// Every key that has a lease, also one that nobody granted: the first level took any.
-  private var attachments = ChunkedMap<Attachment, Void>()
-  /// How far the leases' time has come, in milliseconds.
+  private(set) var leases = ChunkedMap<UInt64, LeaseState>()
+  /// Every key that has a lease ID, including IDs that were never granted, which feature level 1
+  /// accepted.
+  private var attachments = ChunkedMap<KeyAttachment, Void>()
+  /// The replicated lease clock, in milliseconds.
   private(set) var clock: UInt64 = 0
-  /// Leases by the part of their time in which they may end. One that was renewed meanwhile moves
-  /// on when its turn comes. No part of the state: it says where to look.
-  private var slots = ChunkedMap<UInt64, [UInt64]>()
-  private static let slotTime: UInt64 = 50
-  /// Those that this node, when it led, said to be over, and that are still there, and at which
-  /// time; and the latest of these times.
-  private var called = ChunkedMap<UInt64, UInt64>()
-  private var calledAt: UInt64 = 0
+  /// Lease IDs bucketed by the time at which to check them for expiry. A renewed lease is moved
+  /// lazily, when its bucket is due. This index is not replicated.
+  private var expiryBuckets = ChunkedMap<UInt64, [UInt64]>()
+  private static let bucketDuration: UInt64 = 50
+  /// Remaining leases whose expiry this node proposed as leader, with the time of each proposal.
+  private var proposedExpiries = ChunkedMap<UInt64, UInt64>()
+  private var lastScanTime: UInt64 = 0
   private(set) var implicitCount = 0
   private var renewals: UInt64 = 0
-  private var quota = Quota(limit: Limits.leases)
+  private var quota = UserQuota(limit: Limits.leases)
   /// Sum of the leases' hashes.
   private var leaseHash: UInt64 = 0
 
@@ -67,36 +67,40 @@ struct LeaseTable: StateTable {
 
   // MARK: Leases
 
-  /// - Parameter fresh: its number when none is wanted.
+  /// - Parameter uniqueID: the lease ID to assign if the client did not request one.
   mutating func grant(
-    _ wanted: LeaseID?, timeToLive: UInt64, fresh: UInt64, for user: String?, isImplicit: Bool,
-    at level: Level
+    _ requestedID: LeaseID?, timeToLive: UInt64, uniqueID: UInt64, for user: String?,
+    isImplicit: Bool,
+    at level: FeatureLevel
   ) -> CommandResult.Outcome {
     guard quota.admits(1, for: user, at: level) else {
       return .refused(.tooManyLeases(limit: UInt64(Limits.leases)))
     }
-    if let wanted, leases[wanted.number] != nil { return .refused(.leaseExists(wanted)) }
-    // A client may have taken that number beforehand.
-    var id = wanted?.number ?? fresh
+    if let requestedID, leases[requestedID.number] != nil {
+      return .refused(.leaseExists(requestedID))
+    }
+    // A client may already have chosen this ID explicitly.
+    var id = requestedID?.number ?? uniqueID
     while leases[id] != nil { id += 1 }
     let bounded = min(max(timeToLive, Limits.leaseTime.lowerBound), Limits.leaseTime.upperBound)
-    let owner = level >= Quota.perUser ? user : nil
+    let owner = level >= UserQuota.perUserLevel ? user : nil
     renewals += 1
-    let lease = Lease(
-      timeToLive: bounded, end: end(after: bounded), owner: owner, isImplicit: isImplicit,
-      renewal: renewals)
+    let lease = LeaseState(
+      timeToLive: bounded, expiry: expiry(after: bounded), owner: owner, isImplicit: isImplicit,
+      renewalSequence: renewals)
     put(lease, as: id)
     return .lease(LeaseView(id: LeaseID(id), timeToLive: bounded, left: bounded))
   }
 
-  /// - Returns: its whole time, which begins anew; 0 when it is gone.
+  /// Restarts the lease's TTL.
+  /// - Returns: the TTL in milliseconds, or 0 if the lease does not exist.
   mutating func renew(_ lease: LeaseID) -> UInt64 {
     renewals += 1
-    let (id, clock, renewal) = (lease.number, clock, renewals)
+    let (id, clock, renewalSequence) = (lease.number, clock, renewals)
     let change = leases.update(id) { lease in
       let old = Self.hash(id, lease)
-      lease.end = Self.end(after: lease.timeToLive, clock)
-      lease.renewal = renewal
+      lease.expiry = Self.expiry(after: lease.timeToLive, clock)
+      lease.renewalSequence = renewalSequence
       return (lease.timeToLive, Self.hash(id, lease) &- old)
     }
     guard let (timeToLive, difference) = change else { return 0 }
@@ -104,63 +108,64 @@ struct LeaseTable: StateTable {
     return timeToLive
   }
 
-  /// The leader's clock may be ahead of what it said last by as much as `Limits.clockSlack`.
-  private static func end(after timeToLive: UInt64, _ clock: UInt64) -> UInt64 {
+  /// Adds `Limits.clockSlack`, by which the leader's lease clock may be ahead of the last logged
+  /// value.
+  private static func expiry(after timeToLive: UInt64, _ clock: UInt64) -> UInt64 {
     clock + Limits.clockSlack + timeToLive
   }
 
-  private func end(after timeToLive: UInt64) -> UInt64 { Self.end(after: timeToLive, clock) }
+  private func expiry(after timeToLive: UInt64) -> UInt64 { Self.expiry(after: timeToLive, clock) }
 
-  /// Every node comes by here, so what is over and gone leaves `slots` everywhere.
-  mutating func pass(to time: UInt64) {
+  /// Advances the lease clock. Also prunes old expiry buckets, because this runs on followers too.
+  mutating func advanceClock(to time: UInt64) {
     clock = max(clock, time)
-    var room = Limits.endedAtOnce
-    while room > 0, let slot = firstSlot, (slot + 20) * Self.slotTime <= clock {
-      var ids = slots.remove(slot) ?? []
-      while room > 0, let id = ids.popLast() {
-        room -= 1
-        if let lease = leases[id] { look(at: id, when: max(lease.end, clock)) }
+    var budget = Limits.leaseExpiryBatch
+    while budget > 0, let bucket = firstBucket, (bucket + 20) * Self.bucketDuration <= clock {
+      var ids = expiryBuckets.remove(bucket) ?? []
+      while budget > 0, let id = ids.popLast() {
+        budget -= 1
+        if let lease = leases[id] { scheduleCheck(of: id, at: max(lease.expiry, clock)) }
       }
-      if !ids.isEmpty { slots[slot] = ids }
+      if !ids.isEmpty { expiryBuckets[bucket] = ids }
     }
   }
 
-  private var firstSlot: UInt64? {
+  private var firstBucket: UInt64? {
     var first: UInt64?
-    slots.visit { slot, _ in
-      first = slot
+    expiryBuckets.visit { bucket, _ in
+      first = bucket
       return false
     }
     return first
   }
 
-  /// Ends a lease.
-  /// - Returns: false when there is no such lease.
-  mutating func end(_ lease: LeaseID) -> Bool {
+  /// Removes a lease without deleting its keys.
+  /// - Returns: false if there is no such lease.
+  mutating func remove(_ lease: LeaseID) -> Bool {
     guard let old = leases.remove(lease.number) else { return false }
     leaseHash &-= Self.hash(lease.number, old)
     quota.add(-1, for: old.owner)
-    called.remove(lease.number)
+    proposedExpiries.remove(lease.number)
     if old.isImplicit { implicitCount -= 1 }
-    // Otherwise short-lived leases with a long time to live would pile up in `slots`.
-    let slot = Self.slot(of: old.end)
-    let isEmpty = slots.update(slot) { ids in
-      if ids.count <= Limits.slotSearchedAtOnce { ids.removeAll { $0 == lease.number } }
+    // Otherwise long-TTL leases that are revoked early would accumulate in `expiryBuckets`.
+    let bucket = Self.bucket(of: old.expiry)
+    let isEmpty = expiryBuckets.update(bucket) { ids in
+      if ids.count <= Limits.expiryBucketSearch { ids.removeAll { $0 == lease.number } }
       return ids.isEmpty
     }
-    if isEmpty == true { slots.remove(slot) }
+    if isEmpty == true { expiryBuckets.remove(bucket) }
     return true
   }
 
-  func isOver(_ lease: LeaseID) -> Bool {
-    leases[lease.number].map { $0.end <= clock } ?? false
+  func isExpired(_ lease: LeaseID) -> Bool {
+    leases[lease.number].map { $0.expiry <= clock } ?? false
   }
 
   func view(of lease: LeaseID, keys: [Bytes] = []) -> LeaseView? {
     leases[lease.number].map {
       LeaseView(
         id: lease, timeToLive: $0.timeToLive,
-        left: $0.end > clock ? min($0.end - clock, $0.timeToLive) : 0, keys: keys)
+        left: $0.expiry > clock ? min($0.expiry - clock, $0.timeToLive) : 0, keys: keys)
     }
   }
 
@@ -175,73 +180,79 @@ struct LeaseTable: StateTable {
     return (ids.prefix(limit).compactMap { view(of: $0) }, ids.count > limit)
   }
 
-  /// Leases that are over when the clock has come to `time`, some at a time: for the leader.
-  /// - Parameter limit: of leases and their keys together; the last lease may exceed it.
-  mutating func due(at time: UInt64, limit: Int) -> [LeaseID] {
-    callAgain(before: time)
-    var (due, room, visits) = ([LeaseID](), limit, 4 * limit)
-    while room > 0, visits > 0, let slot = firstSlot, slot * Self.slotTime <= time {
-      var ids = (slots.remove(slot) ?? [])[...]
-      defer { if !ids.isEmpty { slots[slot] = Array(ids) } }
-      while room > 0, visits > 0, let id = ids.popFirst() {
+  /// Returns a batch of leases that have expired at lease clock `time`, for the leader to propose.
+  /// - Parameter limit: the maximum number of leases and keys combined. The last lease may exceed
+  ///   it.
+  mutating func expiredLeases(at time: UInt64, limit: Int) -> [LeaseID] {
+    rescheduleIfClockRewound(to: time)
+    var (due, budget, visits) = ([LeaseID](), limit, 4 * limit)
+    while budget > 0, visits > 0, let bucket = firstBucket, bucket * Self.bucketDuration <= time {
+      var ids = (expiryBuckets.remove(bucket) ?? [])[...]
+      defer { if !ids.isEmpty { expiryBuckets[bucket] = Array(ids) } }
+      while budget > 0, visits > 0, let id = ids.popFirst() {
         visits -= 1
         guard let lease = leases[id] else { continue }
-        guard lease.end <= time else {
-          look(at: id, when: lease.end)
+        guard lease.expiry <= time else {
+          scheduleCheck(of: id, at: lease.expiry)
           continue
         }
-        guard called[id] != time else { continue }
+        guard proposedExpiries[id] != time else { continue }
         due.append(LeaseID(id))
-        room -= 1
+        budget -= 1
         visitKeys(of: LeaseID(id)) { _ in
-          room -= 1
-          return room > 0
+          budget -= 1
+          return budget > 0
         }
-        called[id] = time
-        // Looked at again, should the expiry get lost.
-        look(at: id, when: time + 400)
+        proposedExpiries[id] = time
+        // Check again later, in case the expiry proposal is lost.
+        scheduleCheck(of: id, at: time + 400)
       }
     }
     return due
   }
 
-  func hasDue(at time: UInt64) -> Bool { firstSlot.map { $0 * Self.slotTime <= time } ?? false }
+  func hasDue(at time: UInt64) -> Bool {
+    firstBucket.map { $0 * Self.bucketDuration <= time } ?? false
+  }
 
-  /// A leader that was cut off counted on, and nobody heard of it: when it leads again the clock
-  /// stands where the log says, and what it had said to be over is over by that clock first.
-  private mutating func callAgain(before time: UInt64) {
-    defer { calledAt = time }
-    guard time < calledAt else { return }
+  /// A partitioned leader advances the lease clock without committing it. When it leads again, the
+  /// clock rewinds to the logged value, so the leases it proposed to expire must be rescheduled at
+  /// their real expiry times.
+  private mutating func rescheduleIfClockRewound(to time: UInt64) {
+    defer { lastScanTime = time }
+    guard time < lastScanTime else { return }
     var ids: [UInt64] = []
-    called.visit { id, _ in
+    proposedExpiries.visit { id, _ in
       ids.append(id)
       return true
     }
-    called = ChunkedMap()
-    for id in ids { if let lease = leases[id] { look(at: id, when: lease.end) } }
+    proposedExpiries = ChunkedMap()
+    for id in ids { if let lease = leases[id] { scheduleCheck(of: id, at: lease.expiry) } }
   }
 
-  private mutating func put(_ lease: Lease, as id: UInt64) {
+  private mutating func put(_ lease: LeaseState, as id: UInt64) {
     leases[id] = lease
     quota.add(1, for: lease.owner)
     if lease.isImplicit { implicitCount += 1 }
     leaseHash &+= Self.hash(id, lease)
-    look(at: id, when: lease.end)
+    scheduleCheck(of: id, at: lease.expiry)
   }
 
-  /// The first slot that begins no earlier.
-  private static func slot(of time: UInt64) -> UInt64 { (time + slotTime - 1) / slotTime }
-
-  private mutating func look(at id: UInt64, when time: UInt64) {
-    let slot = Self.slot(of: time)
-    if slots.update(slot, { $0.append(id) }) == nil { slots[slot] = [id] }
+  /// The first bucket that starts at or after `time`.
+  private static func bucket(of time: UInt64) -> UInt64 {
+    (time + bucketDuration - 1) / bucketDuration
   }
 
-  private static func hash(_ id: UInt64, _ lease: Lease) -> UInt64 {
+  private mutating func scheduleCheck(of id: UInt64, at time: UInt64) {
+    let bucket = Self.bucket(of: time)
+    if expiryBuckets.update(bucket, { $0.append(id) }) == nil { expiryBuckets[bucket] = [id] }
+  }
+
+  private static func hash(_ id: UInt64, _ lease: LeaseState) -> UInt64 {
     var hash = StateHash(seed: 9)
     hash.combine(id)
-    hash.combine(lease.storedTime)
-    hash.combine(lease.end)
+    hash.combine(lease.encodedTTL)
+    hash.combine(lease.expiry)
     if var owner = lease.owner { owner.withUTF8 { hash.combine(UnsafeRawBufferPointer($0)) } }
     return hash.value
   }
@@ -249,14 +260,15 @@ struct LeaseTable: StateTable {
   // MARK: Keys
 
   mutating func attach(_ key: UnsafeRawBufferPointer, to lease: UInt64) {
-    attachments[Attachment(lease: lease, key: Array(key))] = ()
+    attachments[KeyAttachment(lease: lease, key: Array(key))] = ()
   }
 
   mutating func detach(_ key: UnsafeRawBufferPointer, from lease: UInt64) {
-    attachments.remove(Attachment(lease: lease, key: Array(key)))
+    attachments.remove(KeyAttachment(lease: lease, key: Array(key)))
   }
 
-  /// Includes keys that a range deletion has taken. Counting stops beyond `limit`.
+  /// The number of attached keys, including those removed by a range deletion. Counting stops
+  /// beyond `limit`.
   func keyCount(of lease: LeaseID, limit: Int) -> Int {
     var count = 0
     visitKeys(of: lease) { _ in
@@ -266,7 +278,8 @@ struct LeaseTable: StateTable {
     return count
   }
 
-  /// It may be gone: see `StoreView.firstKey`.
+  /// The first attached key at or after `start`. It may have been range-deleted;
+  /// `StoreView.firstKey` filters those out.
   func firstAttached(to lease: LeaseID, from start: [UInt8]) -> [UInt8]? {
     var first: [UInt8]?
     visitKeys(of: lease, from: start) { key in
@@ -279,17 +292,17 @@ struct LeaseTable: StateTable {
   private func visitKeys(
     of lease: LeaseID, from first: [UInt8] = [], _ body: ([UInt8]) -> Bool
   ) {
-    attachments.visit(from: Attachment(lease: lease.number, key: first)) { attachment, _ in
+    attachments.visit(from: KeyAttachment(lease: lease.number, key: first)) { attachment, _ in
       attachment.lease == lease.number && body(attachment.key)
     }
   }
 }
 
 extension LeaseTable {
-  static let name = TableName.leases
+  static let name = SnapshotTableTag.leases
   static let version: UInt8 = 1
 
-  /// The clock, and the leases.
+  /// One item for the clock and one per lease.
   var itemCount: Int { 1 + leases.count }
 
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {
@@ -297,15 +310,15 @@ extension LeaseTable {
     leases.visit { id, lease in
       body {
         $0.write(id)
-        $0.write(lease.storedTime)
-        $0.write(lease.end)
+        $0.write(lease.encodedTTL)
+        $0.write(lease.expiry)
         if let owner = lease.owner { $0.write(text: owner) }
       }
       return true
     }
   }
 
-  mutating func restoreItem(from reader: inout ByteReader) throws(DecodingFault) {
+  mutating func restoreItem(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let id = try reader.readUInt64()
     guard reader.remaining > 0 else {
       guard leases.isEmpty, id < 1 << 62 else { throw .inconsistent("the leases' clock") }
@@ -313,11 +326,11 @@ extension LeaseTable {
       return
     }
     let time = try reader.readUInt64()
-    var lease = Lease(
-      timeToLive: time & ~(1 << 63), end: try reader.readUInt64(), isImplicit: time >> 63 == 1)
-    if reader.remaining > 0 { lease.owner = try reader.readText(limit: Limits.rightsNameBytes) }
+    var lease = LeaseState(
+      timeToLive: time & ~(1 << 63), expiry: try reader.readUInt64(), isImplicit: time >> 63 == 1)
+    if reader.remaining > 0 { lease.owner = try reader.readText(limit: Limits.authNameBytes) }
     guard id > 0, leases[id] == nil, quota.total < quota.capacity,
-      Limits.leaseTime.contains(lease.timeToLive), lease.end < 1 << 62
+      Limits.leaseTime.contains(lease.timeToLive), lease.expiry < 1 << 62
     else { throw .inconsistent("lease \(id) is invalid") }
     put(lease, as: id)
   }

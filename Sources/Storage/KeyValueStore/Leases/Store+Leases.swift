@@ -8,24 +8,24 @@ extension Store {
     _ id: LeaseID?, timeToLive: UInt64, for user: String?, isImplicit: Bool = false
   ) -> CommandResult.Outcome {
     contents.leases.grant(
-      id, timeToLive: timeToLive, fresh: contents.freshNumber, for: user, isImplicit: isImplicit,
+      id, timeToLive: timeToLive, uniqueID: contents.uniqueID, for: user, isImplicit: isImplicit,
       at: level)
   }
 
   mutating func detach(_ key: UnsafeRawBufferPointer, from lease: UInt64) {
     contents.leases.detach(key, from: lease)
-    if contents.leases.implicitCount > 0 { vacated.append(lease) }
+    if contents.leases.implicitCount > 0 { detachedLeases.append(lease) }
   }
 
-  /// Ends the implicit leases that have lost their last key. This comes after the whole command,
-  /// because a later operation of a transaction may attach another.
-  mutating func endVacatedLeases() {
-    for id in vacated where contents.leases.leases[id]?.isImplicit == true {
+  /// Removes implicit leases that have lost their last key. Runs after the whole command, because a
+  /// later step of a transaction may attach another key.
+  mutating func removeEmptyImplicitLeases() {
+    for id in detachedLeases where contents.leases.leases[id]?.isImplicit == true {
       if contents.firstKey(of: LeaseID(id), from: []) == nil {
-        _ = contents.leases.end(LeaseID(id))
+        _ = contents.leases.remove(LeaseID(id))
       }
     }
-    vacated = []
+    detachedLeases = []
   }
 
   mutating func execute(_ operation: LeaseOperation, at revision: Revision, for user: String?)
@@ -40,39 +40,40 @@ extension Store {
       guard let view = contents.leases.view(of: lease) else {
         return result(.refused(.leaseNotFound(lease)))
       }
-      end([lease], at: revision)
+      revoke([lease], at: revision)
       return result(.lease(view))
     case .pass(let clock, let leases):
-      contents.leases.pass(to: clock)
-      // What was renewed in the meantime lives on.
-      end(leases.filter { contents.leases.isOver($0) }, at: revision)
+      contents.leases.advanceClock(to: clock)
+      // Skip leases that were renewed after the expiry was proposed.
+      revoke(leases.filter { contents.leases.isExpired($0) }, at: revision)
       return result(.renewed([]))
     }
   }
 
   mutating func release(_ lock: LockGuard, at revision: Revision) -> CommandResult {
-    guard contents.isHeld(lock), let place = contents.place(of: lock) else {
+    guard contents.isHeld(lock), let holder = contents.lockRecord(of: lock) else {
       return result(.refused(.lockLost))
     }
-    if place.info.hasLease, contents.leases.leases[place.lease] != nil {
-      end([LeaseID(place.lease)], at: revision)
+    if holder.info.hasLease, contents.leases.leases[holder.lease] != nil {
+      revoke([LeaseID(holder.lease)], at: revision)
     } else {
-      // Somebody put it there by hand.
-      var singly = Int.max
-      let key = Delete(range: .key(Array(place.key)[...]))
-      _ = remove(key, at: revision, singly: &singly)
+      // The lock key has no lease, so it was written directly.
+      var tombstoneBudget = Int.max
+      let key = Delete(range: .key(Array(holder.key)[...]))
+      _ = remove(key, at: revision, tombstoneBudget: &tombstoneBudget)
       contents.revision = revision
     }
     return result(.deleted(count: 1, previous: []))
   }
 
   /// Ends leases and deletes their keys, all in one revision.
-  private mutating func end(_ leases: [LeaseID], at revision: Revision) {
+  private mutating func revoke(_ leases: [LeaseID], at revision: Revision) {
     var deleted = 0
-    for lease in leases where contents.leases.end(lease) {
+    for lease in leases where contents.leases.remove(lease) {
       for range in contents.ranges(of: lease) {
-        var singly = mostDeletedSingly
-        deleted += remove(Delete(range: range), at: revision, singly: &singly).count
+        var tombstoneBudget = maxTombstonesPerEntry
+        deleted +=
+          remove(Delete(range: range), at: revision, tombstoneBudget: &tombstoneBudget).count
       }
     }
     guard deleted > 0 else { return }
@@ -80,42 +81,44 @@ extension Store {
     sortChanges(of: revision)
   }
 
-  /// How far the leases' clock has come, in milliseconds; nil while there are none, when it stands.
+  /// The lease clock in milliseconds, or nil if there are no leases and the clock is paused.
   public var leaseClock: UInt64? {
     contents.leases.leases.isEmpty ? nil : contents.leases.clock
   }
 
-  /// Whether `leasesDue` has left some for the next entry.
+  /// Whether more leases need an expiry check at `time` after a call to `leasesDue`.
   public func hasLeasesDue(at time: UInt64) -> Bool { contents.leases.hasDue(at: time) }
 
-  /// Leases that are over when their clock has come to `time`, for the leader to say so.
+  /// A batch of leases that have expired at lease clock `time`, for the leader to propose.
   public mutating func leasesDue(at time: UInt64) -> [LeaseID] {
-    contents.leases.due(at: time, limit: Limits.endedAtOnce)
+    contents.leases.expiredLeases(at: time, limit: Limits.leaseExpiryBatch)
   }
 
-  /// A lease with its keys behind `key`, some at a time; nil when there is no such lease.
-  public func lease(_ lease: LeaseID, keysAfter key: Bytes = []) -> Finding? {
+  /// A lease and one page of its keys after `key`, or nil if the lease does not exist.
+  public func lease(_ lease: LeaseID, keysAfter key: Bytes = []) -> StateQueryResult? {
     let page = contents.keys(of: lease, after: key)
     return contents.leases.view(of: lease, keys: page.keys).map { .lease($0, more: page.more) }
   }
 
-  /// The leases behind one of them, some at a time.
+  /// One page of leases with IDs greater than `lease`, in ascending order.
   public func leases(after lease: LeaseID?) -> (leases: [LeaseView], more: Bool) {
-    contents.leases.page(after: lease, limit: Limits.leasesListedAtOnce)
+    contents.leases.page(after: lease, limit: Limits.leasesPerPage)
   }
 
-  /// See `OperationFate`.
-  public func fate(of operation: Bytes, sentAgo: UInt64) -> OperationFate {
-    contents.operations.fate(of: operation, sentAgo: sentAgo, for: nil, at: level)
+  /// The status of the write with the idempotency key `operation`, sent `sentAgo` milliseconds ago.
+  public func fate(of operation: Bytes, sentAgo: UInt64) -> IdempotentWriteStatus {
+    contents.idempotency.status(of: operation, sentAgo: sentAgo, for: nil, at: level)
   }
 
-  /// - Returns: nil when the write is another user's than `caller`'s.
+  /// The status of the write with the idempotency key `operation`, or nil if it belongs to another
+  /// user.
   public func fate(
     of operation: Bytes, sentAgo: UInt64, for caller: Caller?
-  ) -> OperationFate? {
-    guard !contents.operations.isOwned(operation, butNotBy: caller?.name, at: level) else {
+  ) -> IdempotentWriteStatus? {
+    guard !contents.idempotency.isOwned(operation, butNotBy: caller?.name, at: level) else {
       return nil
     }
-    return contents.operations.fate(of: operation, sentAgo: sentAgo, for: caller?.name, at: level)
+    return contents.idempotency.status(
+      of: operation, sentAgo: sentAgo, for: caller?.name, at: level)
   }
 }

@@ -3,14 +3,14 @@ package import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-// Which keys live with a lease. The attachments of `LeaseTable` only say where to look: a deletion
-// of many keys leaves theirs behind until history is compacted, and a snapshot has none of those.
+// Looks up the live keys of a lease. `LeaseTable` attachments are only hints: a range deletion
+// leaves stale ones until compaction, while a restored snapshot has none.
 extension StoreView {
-  /// The first one from `start` on. What was deleted in one piece is passed in one step.
+  /// The lease's first live key at or after `start`. A deleted range is skipped in one step.
   func firstKey(of lease: LeaseID, from start: Bytes) -> Bytes? {
     var start = Array(start)
     while let attached = leases.firstAttached(to: lease, from: start),
-      let record = attached.withUnsafeBytes({ Cursor(live, from: Position($0)).record })
+      let record = attached.withUnsafeBytes({ TreeCursor(live, from: KeyPosition($0)).record })
     {
       if record.lease == lease.number { return Array(record.key)[...] }
       start = Array(record.key) + [0]
@@ -18,7 +18,7 @@ extension StoreView {
     return nil
   }
 
-  /// All of them, as ranges that hold no other key.
+  /// Ranges that cover all of the lease's keys and no other key.
   func ranges(of lease: LeaseID) -> [KeyRange] {
     var ranges: [KeyRange] = []
     var next: Bytes? = []
@@ -35,11 +35,11 @@ extension StoreView {
     return ranges
   }
 
-  /// Those behind one of them, as many as an answer has room for.
+  /// One page of the lease's keys after `last`.
   func keys(of lease: LeaseID, after last: Bytes) -> (keys: [Bytes], more: Bool) {
     var (keys, bytes) = ([Bytes](), 0)
     while let key = firstKey(of: lease, from: (keys.last ?? last) + [0]) {
-      guard keys.count < Limits.leaseKeysAtOnce, bytes < Limits.leaseKeyBytesAtOnce else {
+      guard keys.count < Limits.leaseKeysPerPage, bytes < Limits.leaseKeyBytesPerPage else {
         return (keys, true)
       }
       keys.append(key)
@@ -48,17 +48,17 @@ extension StoreView {
     return (keys, false)
   }
 
-  /// All leases, the one that expires first in front.
+  /// All leases, earliest expiry first.
   package var leasesByExpiry: [LeaseID] {
     var all: [(end: UInt64, renewal: UInt64, id: UInt64)] = []
     leases.leases.visit { id, lease in
-      all.append((lease.end, lease.renewal, id))
+      all.append((lease.expiry, lease.renewalSequence, id))
       return true
     }
     return all.sorted(by: <).map { LeaseID($0.id) }
   }
 
-  /// The lease that a put names and nobody granted. The first level took any.
+  /// The put's lease ID if no such lease exists, otherwise nil. Feature level 1 accepts any ID.
   func unknownLease(of put: Put) -> LeaseID? {
     guard level > .first, let lease = put.lease, leases.leases[lease.number] == nil else {
       return nil

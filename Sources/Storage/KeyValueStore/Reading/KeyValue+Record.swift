@@ -3,8 +3,9 @@ internal import ClientProtocol
 
 extension KeyValue {
   /// A copy of a record: key and value share one buffer.
-  init(_ record: Record) {
-    // At least one byte: see `Page.copiedBytes`.
+  init(_ record: VersionRecord) {
+    // With zero capacity, the initializer would write to the empty array storage that all threads
+    // share.
     let bytes = [UInt8](unsafeUninitializedCapacity: max(1, record.byteCount)) { target, count in
       record.copyBytes(to: target, from: 0)
       count = record.byteCount
@@ -13,7 +14,7 @@ extension KeyValue {
     self.init(record, key: bytes[..<keyCount], value: bytes[keyCount...])
   }
 
-  init(_ record: Record, key: Bytes, value: Bytes) {
+  init(_ record: VersionRecord, key: Bytes, value: Bytes) {
     self.init(
       key: key, value: value, createRevision: Revision(record.createRevision),
       modRevision: Revision(record.info.modRevision), version: record.version,
@@ -21,7 +22,7 @@ extension KeyValue {
   }
 }
 
-extension Record {
+extension VersionRecord {
   /// Copies key and value into `target`, from its byte `offset` on.
   func copyBytes(to target: UnsafeMutableBufferPointer<UInt8>, from offset: Int) {
     UnsafeMutableRawBufferPointer(rebasing: UnsafeMutableRawBufferPointer(target)[offset...])

@@ -3,50 +3,51 @@ internal import ClientProtocol
 internal import RaftTypes
 
 extension StoreView {
-  /// Whether a comparison holds, as in etcd: for every key of its range; for a range without keys,
-  /// for a key with version, revisions and lease 0, whose value compares to nothing.
+  /// Whether the comparison holds for every key in its range, as in etcd. An empty range acts as
+  /// one key with version, revisions and lease 0, for which value comparisons fail.
   func holds(_ comparison: Comparison) -> Bool {
     comparison.range.withBounds { bounds in
       if case .single = comparison.range.end {
         return live.find(bounds.low).map { comparison.holds(for: $0) } ?? comparison.holdsForMissing
       }
       guard live.count(in: bounds) > 0 else { return comparison.holdsForMissing }
-      return live.allSatisfy(in: bounds, since: comparison.firstThatCanFail) {
+      return live.allSatisfy(in: bounds, since: comparison.minFailingRevision) {
         comparison.holds(for: $0)
       }
     }
   }
 
-  /// Rejects a transaction that would keep all other clients waiting.
-  /// - Parameter countingPast: ranges at old revisions count too, as they do from level 4.
-  func checkVisits(of transaction: Transaction, countingPast: Bool) throws(StoreRefusal) {
-    let visits = visitedKeys(transaction, countingPast)
+  /// Rejects a transaction that would visit so many keys that it stalls other clients.
+  /// - Parameter includingHistory: whether range reads at old revisions also count, as they do from
+  ///   feature level 4.
+  func checkVisits(of transaction: Transaction, includingHistory: Bool) throws(StoreRejection) {
+    let visits = visitedKeys(transaction, includingHistory)
     guard visits > Limits.comparedKeys, visits > live.count else { return }
     throw .comparesTooMuch(limit: UInt64(max(Limits.comparedKeys, live.count)))
   }
 
-  /// On the worst path through it. It decides a command's result, so it must not depend on the
-  /// shape of the trees, or on how far the index is trimmed.
-  private func visitedKeys(_ transaction: Transaction, _ countingPast: Bool) -> Int {
+  /// The number of keys visited on the transaction's most expensive path. This affects the
+  /// command's result, so it must not depend on tree shape or index trimming.
+  private func visitedKeys(_ transaction: Transaction, _ includingHistory: Bool) -> Int {
     func visits(in steps: [Transaction.Step]) -> Int {
       var count = 0
       for step in steps {
         switch step {
-        case .transaction(let inner): count += visitedKeys(inner, countingPast)
-        case .range(let query) where countingPast: count += changedKeyBound(of: query)
+        case .transaction(let inner): count += visitedKeys(inner, includingHistory)
+        case .range(let query) where includingHistory: count += changedKeyBound(of: query)
         case .range, .put, .delete: break
         }
       }
       return count
     }
     var count = max(visits(in: transaction.success), visits(in: transaction.failure))
-    for comparison in transaction.compare where comparison.mayWalk {
+    for comparison in transaction.compare where comparison.mayScan {
       count += comparison.range.withBounds { live.count(in: $0) }
     }
     return count
   }
 
-  /// At most so many keys of the query's range were written after its revision.
+  /// An upper bound on the keys in the query's range that were written after its revision.
   private func changedKeyBound(of query: RangeQuery) -> Int {
     guard let old = query.revision, old < revision, old >= oldestRevision else { return 0 }
     let keys = query.range.withBounds { bounds in
@@ -57,17 +58,17 @@ extension StoreView {
 }
 
 extension Comparison {
-  /// Whether it may have to look at each key of a range.
-  var mayWalk: Bool {
+  /// Whether evaluating the comparison may visit every key in its range.
+  var mayScan: Bool {
     if case .single = range.end { return false }
-    // It fails with the first newer key, and the tree leads straight there.
+    // This fails at the first newer key, which the tree finds directly.
     if case (.modRevision, .less) = (target, relation) { return false }
-    return firstThatCanFail < .max
+    return minFailingRevision < .max
   }
 
-  /// It holds for every key that was last written before this revision. What people mostly ask of a
-  /// range, whether it has any keys and whether any changed since, takes no walk of them.
-  fileprivate var firstThatCanFail: UInt64 {
+  /// The comparison holds for every key last modified before this revision. This avoids a scan for
+  /// the common checks: whether a range has keys, and whether any has changed.
+  fileprivate var minFailingRevision: UInt64 {
     switch (target, relation) {
     case (.version(0), .notEqual), (.version(0), .greater): .max
     case (.createRevision(let revision), .notEqual), (.createRevision(let revision), .less),
@@ -80,7 +81,7 @@ extension Comparison {
     }
   }
 
-  fileprivate func holds(for record: Record) -> Bool {
+  fileprivate func holds(for record: VersionRecord) -> Bool {
     switch target {
     case .version(let number): relation.holds(Self.order(record.version, number))
     case .createRevision(let revision):

@@ -5,8 +5,8 @@ extension StoreView {
   /// The result that the transaction would have as the next entry.
   /// - Precondition: it is read-only.
   package func evaluate(_ transaction: Transaction) -> CommandResult {
-    do throws(StoreRefusal) {
-      try checkVisits(of: transaction, countingPast: true)
+    do throws(StoreRejection) {
+      try checkVisits(of: transaction, includingHistory: true)
       let plan = TransactionPlan(transaction, on: self)
       try plan.check(against: self)
       var budget = PageBudget.page
@@ -30,18 +30,18 @@ extension StoreView {
 }
 
 extension Store {
-  /// See `StoreView.evaluate`.
+  /// Evaluates a read-only transaction against the current state.
   package func evaluate(_ transaction: Transaction) -> CommandResult {
     contents.evaluate(transaction)
   }
 
-  /// Whether a read-only transaction takes long; see `StoreView.isScan`.
+  /// Whether a read-only transaction is expensive enough to run on a background thread.
   package func isScan(_ transaction: Transaction) -> Bool {
-    contents.work(of: transaction) > Limits.transactionItemsAtOnce
+    contents.work(of: transaction) > Limits.inlineTransactionWork
   }
 
-  /// Why `caller` may not run the transaction; nil if they may.
-  package func refusal(of transaction: Transaction, by caller: Caller?) -> StoreRefusal? {
-    contents.refusal(of: Command(.transaction(transaction), caller: caller))
+  /// The authorization error for `caller` running the transaction, or nil if it is allowed.
+  package func rejection(of transaction: Transaction, by caller: Caller?) -> StoreRejection? {
+    contents.rejection(of: Command(.transaction(transaction), caller: caller))
   }
 }

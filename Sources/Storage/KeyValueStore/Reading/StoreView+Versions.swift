@@ -1,42 +1,44 @@
 internal import RaftTypes
 
 extension StoreView {
-  /// The version that `record` superseded, if this state has it.
+  /// The version that `record` superseded, if this view has it.
   ///
-  /// If that version was dropped before this view was made, its link may be cut on another thread
-  /// at any time. So the link is followed only when the version was not dropped before.
-  func predecessor(of record: Record) -> Record? {
+  /// A version dropped before the view was created may be unlinked by another thread at any time,
+  /// so its link is never followed.
+  func predecessor(of record: VersionRecord) -> VersionRecord? {
     unretainedPredecessor(of: record)?.takeUnretainedValue()
   }
 
-  /// The same without a reference of its own: valid while this view and `record` are.
-  func unretainedPredecessor(of record: Record) -> Unmanaged<Record>? {
-    // Before the first version of a key there can only be a tombstone, and a link to one is never
-    // cut. Before an imported version there can be either.
-    let isImported = record.info.past == .imported
+  /// Like `predecessor(of:)`, but unretained. Valid as long as this view and `record` are alive.
+  func unretainedPredecessor(of record: VersionRecord) -> Unmanaged<VersionRecord>? {
+    // Version 1 of a key can only follow a tombstone, and tombstones are never unlinked. An
+    // imported version can follow a tombstone or a value.
+    let isImported = record.info.versionEncoding == .imported
     let isFirst = record.version == 1 && !isImported
-    guard isFirst || keeps(Garbage.Item(record: record, target: .superseded)) else { return nil }
+    guard isFirst || keeps(GarbageQueue.Item(record: record, target: .superseded)) else {
+      return nil
+    }
     guard isFirst || isImported else { return record.unretainedSuperseded }
     return record.unretainedSuperseded.flatMap { link in
       let isKept = link._withUnsafeGuaranteedRef { older in
-        !older.isTombstone || keeps(Garbage.Item(record: older, target: .tombstone))
+        !older.isTombstone || keeps(GarbageQueue.Item(record: older, target: .tombstone))
       }
       return isKept ? link : nil
     }
   }
 
-  /// The trees in which keys of a range may have versions of `revision`.
+  /// The trees that may hold versions of keys in `bounds` at `revision`.
   ///
-  /// A key stands with its present life among the living or in the graves, and with an earlier one
-  /// in each deletion of a range that ended it. One of these lives at most had begun at `revision`
-  /// and not ended.
-  func trees(at revision: UInt64, in bounds: Bounds) -> [RecordTree] {
-    [live, graves] + deletions.since(revision).filter { $0.touches(bounds) }.map(\.keys)
+  /// A key's current generation is in `live` or `tombstones`. Each earlier generation that a range
+  /// deletion ended is in that deletion's tree. At most one generation existed at `revision`.
+  func trees(at revision: UInt64, in bounds: KeyBounds) -> [RecordTree] {
+    [live, tombstones] + deletions.since(revision).filter { $0.overlaps(bounds) }.map(\.keys)
   }
 
-  /// The version at `revision` of the key whose newest one is `newest`: a tombstone, if it was
-  /// deleted then; nil, if it had never been written. One step a version that is newer, as in etcd.
-  func version(at revision: UInt64, of newest: Record) -> Record? {
+  /// Follows the chain from `newest` to the version at `revision`: a tombstone if the key was
+  /// deleted then, or nil if it was not yet written. Linear in the number of newer versions, as in
+  /// etcd.
+  func version(at revision: UInt64, of newest: VersionRecord) -> VersionRecord? {
     var record = newest
     while record.info.modRevision > revision {
       guard let older = predecessor(of: record) else { return nil }
@@ -45,10 +47,10 @@ extension StoreView {
     return record
   }
 
-  /// Whether it takes long to find the version at `revision`.
-  func isFarBack(_ revision: UInt64, from newest: Record) -> Bool {
+  /// Whether reaching the version at `revision` takes too many steps for an inline read.
+  func isDeepInHistory(_ revision: UInt64, from newest: VersionRecord) -> Bool {
     var record = newest
-    for _ in 0..<Limits.versionsAtOnce {
+    for _ in 0..<Limits.inlineReadVersions {
       guard record.info.modRevision > revision, let older = predecessor(of: record) else {
         return false
       }
@@ -57,9 +59,8 @@ extension StoreView {
     return true
   }
 
-  // Versions are dropped in the order of `Garbage`, so the last dropped one decides about all
-  // others.
-  private func keeps(_ item: Garbage.Item) -> Bool {
+  // Versions are dropped in `GarbageQueue` order, so exactly those after `lastDropped` are kept.
+  private func keeps(_ item: GarbageQueue.Item) -> Bool {
     lastDropped.map { $0.precedes(item) } ?? true
   }
 }

@@ -1,12 +1,12 @@
 internal import BinaryCodec
 package import ClientProtocol
 
-/// One version of a key, by reference: eight bytes, however large the value is. It stays valid
-/// after the store has dropped it.
+/// An 8-byte reference to one version of a key. It stays valid after the store drops that version.
 ///
-/// Unchecked: a record never changes but for its link, which this does not follow.
+/// `@unchecked Sendable` is safe: a record is immutable except for its link to the previous
+/// version, which this type never reads.
 package struct StoredKey: @unchecked Sendable {
-  let record: Record
+  let record: VersionRecord
 
   package var keyCount: Int { Int(record.info.keyCount) }
   package var valueCount: Int { Int(record.info.valueCount) }
@@ -34,7 +34,7 @@ extension StoreView {
       } else if past == revision, order == .ascending {
         _ = live.allSatisfy(in: bounds) { body(StoredKey(record: $0)) }
       } else {
-        var scan = VersionScan(self, bounds, at: past, order: order)
+        var scan = HistoricalRangeIterator(self, bounds, at: past, order: order)
         while let record = scan.next(), body(StoredKey(record: record)) {}
       }
     }

@@ -1,25 +1,25 @@
 internal import ClientProtocol
 internal import RaftTypes
 
-/// One client's place in its sequence of writes.
+/// A client's last write sequence number and response, used to deduplicate retries.
 struct Session: Sendable, Equatable {
-  enum Answer: Sendable, Equatable {
+  enum CachedResponse: Sendable, Equatable {
     /// The encoded result.
-    case whole([UInt8])
-    /// It was too long; the command was done at this revision.
-    case forgotten(Revision)
+    case encoded([UInt8])
+    /// The result was too large to cache. The command was applied at this revision.
+    case tooLarge(Revision)
   }
 
-  /// The log index of the command that opened it.
+  /// A unique ID derived from the log entry that opened the session.
   let id: UInt64
   /// Milliseconds of log time.
   let timeToLive: UInt64
   var lastUse: LogTime
-  /// 0: none yet.
+  /// The sequence number of the last write, or 0 before the first.
   var lastSequence: UInt64 = 0
-  /// The answer to `lastSequence`; nil when there was none yet.
-  var answer: Answer?
-  /// Who opened it, where users must sign in.
+  /// The response to `lastSequence`, or nil before the first write.
+  var response: CachedResponse?
+  /// The user who opened the session, if authentication was enabled.
   var owner: String?
 
   init(id: UInt64, timeToLive: UInt64, lastUse: LogTime, owner: String? = nil) {
@@ -40,10 +40,10 @@ struct Session: Sendable, Equatable {
     hash.combine(timeToLive)
     hash.combine(lastUse.milliseconds)
     hash.combine(lastSequence)
-    switch answer {
+    switch response {
     case nil: hash.combine(0)
-    case .forgotten(let revision): hash.combine(revision.number)
-    case .whole(let bytes): bytes.withUnsafeBytes { hash.combine($0) }
+    case .tooLarge(let revision): hash.combine(revision.number)
+    case .encoded(let bytes): bytes.withUnsafeBytes { hash.combine($0) }
     }
     if let owner { Array(owner.utf8).withUnsafeBytes { hash.combine($0) } }
     return hash.value

@@ -3,52 +3,51 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// The client sessions: what makes a stamped write exactly-once (§6.3).
+/// Client sessions, which give sequence-numbered writes exactly-once semantics (Raft dissertation
+/// §6.3).
 ///
-/// Everything in it follows from the log alone. A session is opened by a command, and its number
-/// comes once (`StoreView.freshNumber`). It expires by the leader's time in the entries, never by a
-/// local clock. A session that is not in the table is answered `sessionExpired` and never created
-/// again, because its writes may have been done already.
+/// The table depends only on the log. A command opens a session with a never reused ID
+/// (`StoreView.uniqueID`). Sessions expire by log time, never by a local clock. An unknown session
+/// gets `sessionExpired` and is never recreated, because its writes may already have been applied.
 ///
-/// A session remembers the answer to its last sequence only: a client has one stamped request in
-/// flight.
+/// Only the last response is cached, because a session has one request in flight at a time.
 struct SessionTable: StateTable {
-  static let name = TableName.sessions
+  static let name = SnapshotTableTag.sessions
   static let version: UInt8 = 1
 
   private(set) var sessions = SortedMap<UInt64, Session>()
   /// Sum of the sessions' hashes.
   private(set) var stateHash: UInt64 = 0
 
-  /// What to do with a stamped command.
-  enum Verdict {
-    /// It is new: do it, then `remember` its result.
+  /// How to handle a command that carries a session sequence number.
+  enum DeduplicationResult {
+    /// The command is new: execute it and cache its result.
     case new
-    /// It was done, or cannot be: this is the answer.
-    case answered(CommandResult)
+    /// The command is a duplicate or is rejected: return this result without executing it.
+    case respond(CommandResult)
   }
 
-  /// Judges a stamp at `time`; a session that is still alive counts as used.
-  mutating func judge(
-    _ stamp: SessionStamp, at time: LogTime, revision: Revision, for user: String?
-  ) -> Verdict {
-    func refused(_ refusal: StoreRefusal) -> Verdict {
-      .answered(CommandResult(revision: revision, outcome: .refused(refusal)))
+  /// Checks a sequence number against its session, and refreshes the session unless it has expired.
+  mutating func deduplicate(
+    _ stamp: SessionSequence, at time: LogTime, revision: Revision, for user: String?
+  ) -> DeduplicationResult {
+    func reject(_ rejection: StoreRejection) -> DeduplicationResult {
+      .respond(CommandResult(revision: revision, outcome: .refused(rejection)))
     }
-    if isOwned(stamp.session, butNotBy: user) { return refused(.forbidden(.ownership)) }
-    guard var session = use(stamp.session, at: time) else { return refused(.sessionExpired) }
+    if isOwned(stamp.session, butNotBy: user) { return reject(.forbidden(.ownership)) }
+    guard var session = touch(stamp.session, at: time) else { return reject(.sessionExpired) }
     guard stamp.sequence <= session.lastSequence else { return .new }
-    guard stamp.sequence == session.lastSequence, let answer = session.answer else {
-      return refused(.staleSequence(last: session.lastSequence))
+    guard stamp.sequence == session.lastSequence, let response = session.response else {
+      return reject(.staleSequence(last: session.lastSequence))
     }
     session.lastUse = time
-    switch answer {
-    case .whole(let bytes):
+    switch response {
+    case .encoded(let bytes):
       guard let result = try? CommandResult(decoding: bytes[...]) else {
-        return refused(.answerForgotten(revision))
+        return reject(.answerForgotten(revision))
       }
-      return .answered(result)
-    case .forgotten(let doneAt): return refused(.answerForgotten(doneAt))
+      return .respond(result)
+    case .tooLarge(let doneAt): return reject(.answerForgotten(doneAt))
     }
   }
 
@@ -58,19 +57,19 @@ struct SessionTable: StateTable {
     return owner != user
   }
 
-  /// Keeps the result of a stamped command for its repetitions.
-  mutating func remember(_ result: CommandResult, for stamp: SessionStamp) {
+  /// Caches a command's result for retries.
+  mutating func cache(_ result: CommandResult, for stamp: SessionSequence) {
     guard var session = sessions[stamp.session] else { return }
     let bytes = result.encoded()
     session.lastSequence = stamp.sequence
-    session.answer =
-      bytes.count <= Limits.answerBytes ? .whole(bytes) : .forgotten(result.revision)
+    session.response =
+      bytes.count <= Limits.responseBytes ? .encoded(bytes) : .tooLarge(result.revision)
     replace(session)
   }
 
-  /// Does a session command; `fresh` is the number of a session that it opens.
+  /// Applies a session command. A newly opened session gets the ID `uniqueID`.
   mutating func apply(
-    _ operation: SessionOperation, fresh: UInt64, time: LogTime, for user: String?
+    _ operation: SessionOperation, uniqueID: UInt64, time: LogTime, for user: String?
   ) -> CommandResult.Outcome {
     switch operation {
     case .open(let timeToLive):
@@ -79,23 +78,23 @@ struct SessionTable: StateTable {
       }
       let lifetime = min(
         max(timeToLive, Limits.sessionLifetime.lowerBound), Limits.sessionLifetime.upperBound)
-      replace(Session(id: fresh, timeToLive: lifetime, lastUse: time, owner: user))
-      return .session(fresh)
+      replace(Session(id: uniqueID, timeToLive: lifetime, lastUse: time, owner: user))
+      return .session(uniqueID)
     case .renew(let id), .close(let id):
       if isOwned(id, butNotBy: user) { return .refused(.forbidden(.ownership)) }
       guard case .renew = operation else { return close(id, at: time) }
-      return use(id, at: time) == nil ? .refused(.sessionExpired) : .session(id)
+      return touch(id, at: time) == nil ? .refused(.sessionExpired) : .session(id)
     }
   }
 
   private mutating func close(_ id: UInt64, at time: LogTime) -> CommandResult.Outcome {
-    guard use(id, at: time) != nil else { return .refused(.sessionExpired) }
+    guard touch(id, at: time) != nil else { return .refused(.sessionExpired) }
     remove(id)
     return .session(id)
   }
 
-  /// Drops the sessions that have expired when the log's time passes from `last` to `time`; looks
-  /// once a second of log time. (`judge` and `apply` are exact in between.)
+  /// Removes expired sessions, at most once per second of log time. `deduplicate` and `apply` check
+  /// expiry exactly in between.
   mutating func expire(from last: LogTime, to time: LogTime) {
     guard time.milliseconds / 1000 != last.milliseconds / 1000, !sessions.isEmpty else { return }
     for (_, session) in sessions.removeAll(where: { $1.isExpired(at: time) }) {
@@ -109,11 +108,11 @@ struct SessionTable: StateTable {
     for session in sessions.values { body { SnapshotFormat.write(session, to: &$0) } }
   }
 
-  /// Puts back a session from a snapshot; ids must grow.
+  /// Restores a session from a snapshot. IDs must ascend.
   mutating func restore(_ session: Session) { replace(session) }
 
-  // The session, marked as used now; an expired one is dropped.
-  private mutating func use(_ id: UInt64, at time: LogTime) -> Session? {
+  // Refreshes and returns the session. An expired session is removed and yields nil.
+  private mutating func touch(_ id: UInt64, at time: LogTime) -> Session? {
     guard var session = sessions[id] else { return nil }
     guard !session.isExpired(at: time) else {
       remove(id)

@@ -3,35 +3,34 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// Puts a store together from the parts of a snapshot, in their order, and refuses parts that no
-/// store can have.
+/// Rebuilds a store from the sections of a snapshot, in order, and validates its invariants.
 struct SnapshotBuilder: ~Copyable, Sendable {
   private var contents = StoreView()
   private var live = TreeBuilder()
-  private var graves = TreeBuilder()
-  private var garbage = Garbage()
+  private var tombstones = TreeBuilder()
+  private var garbage = GarbageQueue()
   private var index = RevisionIndex.Builder()
-  /// Deletions whose keys have begun. Those before them are the keys that exist, and the graves.
+  /// The number of range deletion sections started. Zero while reading live keys and tombstones.
   private var deletions = 0
-  // The record that came last; the next one decides whether it was superseded.
+  // The previous record. The next record determines whether it was superseded.
   private var last: LastRecord?
 
   private struct LastRecord: @unchecked Sendable {
-    let record: Record
+    let record: VersionRecord
     let tag: UInt8
   }
 
-  // Revisions and indices of any real store are far below it; sums of them cannot overflow.
+  // Far above any real revision or index, and low enough that their sums cannot overflow.
   private static let numberLimit: UInt64 = 1 << 62
 
-  mutating func readHeader(from reader: inout ByteReader) throws(DecodingFault) {
+  mutating func readHeader(from reader: inout ByteReader) throws(BinaryDecodingError) {
     guard try reader.readRaw(SnapshotFormat.magic.count).elementsEqual(SnapshotFormat.magic)
     else { throw .inconsistent("not a key-value store snapshot") }
     let version = try reader.readUInt8()
-    guard [SnapshotFormat.releasedVersion, SnapshotFormat.version].contains(version) else {
+    guard [SnapshotFormat.legacyVersion, SnapshotFormat.version].contains(version) else {
       throw .unknown("snapshot version", value: UInt64(version))
     }
-    let level = version == SnapshotFormat.version ? Level(try reader.readUInt8()) : .first
+    let level = version == SnapshotFormat.version ? FeatureLevel(try reader.readUInt8()) : .first
     guard level <= .newest else { throw .unknown("snapshot version", value: UInt64(level.number)) }
     let revision = Revision(try reader.readUInt64())
     let compacted = Revision(try reader.readUInt64())
@@ -50,31 +49,32 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     contents.level = level
   }
 
-  var level: Level { contents.level }
+  var level: FeatureLevel { contents.level }
 
   mutating func addItem(
-    of table: TableName, version: UInt8, from reader: inout ByteReader
-  ) throws(DecodingFault) {
+    of table: SnapshotTableTag, version: UInt8, from reader: inout ByteReader
+  ) throws(BinaryDecodingError) {
     try contents.restore(table, version: version, from: &reader)
   }
 
-  mutating func finish(_ table: TableName) { contents.finishRestoring(table) }
+  mutating func finish(_ table: SnapshotTableTag) { contents.finishRestoring(table) }
 
-  /// See `OperationTable.restoreDuplicate`.
-  mutating func addDuplicateOperation() throws(DecodingFault) {
-    try contents.operations.restoreDuplicate()
+  /// Restores a duplicate of the last idempotency record, which snapshots below feature level 4 can
+  /// contain.
+  mutating func addDuplicateOperation() throws(BinaryDecodingError) {
+    try contents.idempotency.restoreDuplicate()
   }
 
-  /// Takes the records that are whole; false: there is none.
-  mutating func addRecords(from reader: inout ByteReader) throws(DecodingFault) -> Bool {
+  /// Consumes all complete records. Returns false if there was none.
+  mutating func addRecords(from reader: inout ByteReader) throws(BinaryDecodingError) -> Bool {
     var all = reader
     let bytes = try all.readRaw(all.remaining)
-    let count = try bytes.withUnsafeBufferPointer { buffer throws(DecodingFault) in
+    let count = try bytes.withUnsafeBufferPointer { buffer throws(BinaryDecodingError) in
       var end = 0
       let bytes = UnsafeRawBufferPointer(buffer)
       while end < bytes.count {
         if bytes[end] == SnapshotFormat.Tag.deletion {
-          try finishPart()
+          try finishSection()
           deletions += 1
           end += 1
           continue
@@ -89,10 +89,11 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     return count > 0
   }
 
-  private mutating func add(_ record: Record, tag: UInt8) throws(DecodingFault) {
+  private mutating func add(_ record: VersionRecord, tag: UInt8) throws(BinaryDecodingError) {
     let modRevision = record.info.modRevision
     let newest =
-      deletions == 0 ? contents.revision.number : try contents.deletions.newest(in: deletions - 1)
+      deletions == 0
+      ? contents.revision.number : try contents.deletions.maxKeyRevision(in: deletions - 1)
     guard modRevision > 1, modRevision <= newest else {
       throw .inconsistent("a record's revision is out of range")
     }
@@ -103,7 +104,7 @@ struct SnapshotBuilder: ~Copyable, Sendable {
         version <= modRevision - created + 1
       else { throw .inconsistent("a record's revisions contradict each other") }
     }
-    try settleLast(before: record)
+    try finalizeLastRecord(before: record)
     last = LastRecord(record: record, tag: tag)
     contents.recordHash &+= record.stateHash
     if modRevision >= contents.compacted.number { index.add(record) }
@@ -119,8 +120,8 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     }
   }
 
-  /// Reads the end of the records; throws `truncated` when one stands there that is not whole.
-  mutating func readEnd(from reader: inout ByteReader) throws(DecodingFault) {
+  /// Reads and verifies the trailer. Throws `truncated` if an incomplete record comes first.
+  mutating func readEnd(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let available = reader.remaining
     guard try reader.readUInt8() == SnapshotFormat.Tag.end else {
       throw .truncated(needed: available + 1, available: available)
@@ -128,7 +129,7 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     let liveCount = try reader.readUInt64()
     let historyCount = try reader.readUInt64()
     let hash = try reader.readUInt64()
-    try finishPart()
+    try finishSection()
     guard liveCount == contents.live.count, historyCount == contents.historyCount,
       deletions == contents.deletions.itemCount, hash == contents.stateHash
     else {
@@ -138,12 +139,12 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     contents.index = index.finish()
   }
 
-  private mutating func finishPart() throws(DecodingFault) {
-    try settleLast(before: nil)
+  private mutating func finishSection() throws(BinaryDecodingError) {
+    try finalizeLastRecord(before: nil)
     last = nil
     if deletions == 0 {
       contents.live = live.finish()
-      contents.graves = graves.finish()
+      contents.tombstones = tombstones.finish()
     } else {
       try contents.deletions.restore(live.finish(), of: deletions - 1)
     }
@@ -153,9 +154,10 @@ struct SnapshotBuilder: ~Copyable, Sendable {
 
   var store: Store { Store(contents: contents, garbage: garbage) }
 
-  // Records ascend; a live version is the last of its key; a superseded one is followed by what
-  // superseded it, which tells when it may be dropped.
-  private mutating func settleLast(before next: Record?) throws(DecodingFault) {
+  // Records must ascend. A live version is the last of its key. A superseded version is followed by
+  // its successor, whose revision determines when it can be dropped.
+  private mutating func finalizeLastRecord(before next: VersionRecord?) throws(BinaryDecodingError)
+  {
     guard let last else { return }
     let order = next.map { KeyOrder.compare(last.record.key, $0.key) } ?? -1
     let successor = order == 0 ? next : nil
@@ -172,7 +174,7 @@ struct SnapshotBuilder: ~Copyable, Sendable {
       guard deletions == 0 else {
         throw .inconsistent("a deletion refers to a key that did not exist")
       }
-      graves.append(last.record)
+      tombstones.append(last.record)
     default:
       guard let successor else {
         throw .inconsistent("a superseded record without a successor")
@@ -181,10 +183,11 @@ struct SnapshotBuilder: ~Copyable, Sendable {
     }
   }
 
-  // A record's version says what comes before it: 1 follows a tombstone or nothing.
-  private func check(_ next: Record, follows last: Record) throws(DecodingFault) {
+  // Version numbers must be consecutive, and restart at 1 after a tombstone.
+  private func check(_ next: VersionRecord, follows last: VersionRecord) throws(BinaryDecodingError)
+  {
     let fits = next.version == 0 ? last.version != 0 : next.version == last.version + 1
-    guard fits || next.info.past == .imported else {
+    guard fits || next.info.versionEncoding == .imported else {
       throw .inconsistent("a version does not follow the one before it")
     }
   }

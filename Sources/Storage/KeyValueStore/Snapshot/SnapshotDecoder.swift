@@ -3,16 +3,16 @@ public import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// Builds a store from the chunks of a snapshot, however they are cut, and checks all of it:
-/// order, counts, revisions, sessions, and the state hash. Bytes may be anything; nothing traps,
-/// and memory stays within what the records need, one chunk and one record or table item.
+/// Builds a store from arbitrarily split snapshot chunks, validating order, counts, revisions,
+/// sessions and the state hash. Malformed input never traps. Memory overhead is bounded by one
+/// chunk plus one record or table item.
 public struct SnapshotDecoder: ~Copyable, Sendable {
   private enum Stage {
     case header
-    /// The tables of the first level, which have no names.
-    case releasedSessions(left: Int)
+    /// The untagged session table of feature level 1.
+    case legacySessions(remaining: Int)
     case table
-    case items(TableName, version: UInt8, left: Int)
+    case items(SnapshotTableTag, version: UInt8, remaining: Int)
     case records
     case done
   }
@@ -20,31 +20,32 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
   private var stage = Stage.header
   private var builder = SnapshotBuilder()
   private var pending: [UInt8] = []
-  /// Tables ascend, so none comes twice.
+  /// Table tags must ascend, which rules out duplicates.
   private var lastTable: UInt8 = 0
-  /// The idempotency record that was read last, with its length, while a duplicate may follow.
+  /// The last idempotency record read, including its length prefix. Set while a duplicate may
+  /// follow.
   private var lastOperation: Bytes?
 
   public init() {}
 
-  /// Takes the next bytes. After a fault the decoder is of no use any more.
-  public mutating func consume(_ chunk: Bytes) throws(SnapshotFault) {
+  /// Decodes the next chunk. The decoder must not be used after an error.
+  public mutating func consume(_ chunk: Bytes) throws(SnapshotError) {
     var rest = chunk
-    // The record that began in the last chunk needs some bytes of this one. How many is known only
-    // by reading it, so ever larger pieces are tried.
-    var piece = Limits.firstPiece
+    // Complete the record that began in the previous chunk. Its length is unknown until it is
+    // parsed, so try prefixes of doubling size.
+    var prefixSize = Limits.firstChunk
     while !pending.isEmpty, !rest.isEmpty {
       let before = pending.count
-      pending.append(contentsOf: rest.prefix(piece))
+      pending.append(contentsOf: rest.prefix(prefixSize))
       let read = try readItems(pending[...])
       if read >= before {
         pending = []
         rest = rest.dropFirst(read - before)
       } else {
         pending.removeFirst(read)
-        rest = rest.dropFirst(piece)
+        rest = rest.dropFirst(prefixSize)
       }
-      piece *= 2
+      prefixSize *= 2
     }
     guard !rest.isEmpty else { return }
     rest = rest.dropFirst(try readItems(rest))
@@ -52,8 +53,8 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     pending = Array(rest)
   }
 
-  /// Reads what is whole; returns how many bytes that was.
-  private mutating func readItems(_ bytes: Bytes) throws(SnapshotFault) -> Int {
+  /// Decodes all complete items and returns the number of bytes consumed.
+  private mutating func readItems(_ bytes: Bytes) throws(SnapshotError) -> Int {
     var reader = ByteReader(bytes)
     while true {
       let before = reader.offset
@@ -71,14 +72,14 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     }
   }
 
-  /// The revision of the state; nil until the chunks taken so far have told it.
+  /// The snapshot's revision, or nil until its header has been decoded.
   public var revision: Revision? {
     if case .header = stage { nil } else { builder.revision }
   }
 
-  /// The store, once every chunk was taken.
-  /// - Parameter stateHash: what the snapshot's descriptor announces.
-  public consuming func finish(stateHash: UInt64) throws(SnapshotFault) -> Store {
+  /// Returns the store after all chunks have been consumed.
+  /// - Parameter stateHash: the expected hash, from the snapshot's descriptor.
+  public consuming func finish(stateHash: UInt64) throws(SnapshotError) -> Store {
     guard case .done = stage else { throw .truncated }
     let store = builder.store
     guard store.stateHash == stateHash else {
@@ -87,46 +88,46 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     return store
   }
 
-  private mutating func readHeader(_ reader: inout ByteReader) throws(DecodingFault) {
+  private mutating func readHeader(_ reader: inout ByteReader) throws(BinaryDecodingError) {
     try builder.readHeader(from: &reader)
     stage =
       builder.level > .first
-      ? .table : .releasedSessions(left: try reader.readCount(limit: Limits.sessions))
+      ? .table : .legacySessions(remaining: try reader.readCount(limit: Limits.sessions))
   }
 
-  private mutating func readTable(_ reader: inout ByteReader) throws(DecodingFault) {
+  private mutating func readTable(_ reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     guard code != SnapshotFormat.endOfTables else {
       stage = .records
       return
     }
-    guard let table = TableName(rawValue: code), table.rawValue > lastTable else {
+    guard let table = SnapshotTableTag(rawValue: code), table.rawValue > lastTable else {
       throw .unknown("table", value: UInt64(code))
     }
     let version = try reader.readUInt8()
-    stage = .items(table, version: version, left: Int(try reader.readUInt32()))
+    stage = .items(table, version: version, remaining: Int(try reader.readUInt32()))
     lastTable = code
   }
 
   private mutating func readItem(
-    of table: TableName, version: UInt8, _ reader: inout ByteReader
-  ) throws(DecodingFault) {
+    of table: SnapshotTableTag, version: UInt8, _ reader: inout ByteReader
+  ) throws(BinaryDecodingError) {
     var start = reader
     var item = ByteReader(try reader.readSized(limit: table.itemBytes))
-    // What is cut off inside an item does not come with the next chunk.
-    do throws(DecodingFault) {
+    // The whole item is available, so truncation inside it is corruption, not a chunk boundary.
+    do throws(BinaryDecodingError) {
       try builder.addItem(of: table, version: version, from: &item)
       try item.finish()
     } catch .truncated {
       throw .inconsistent("an item of the snapshot table \(table) ends too early")
     }
-    guard table == .operations, builder.level < OperationTable.uniqueNames else { return }
+    guard table == .operations, builder.level < IdempotencyTable.uniqueKeysLevel else { return }
     lastOperation = try start.readRaw(reader.offset - start.offset)
   }
 
   /// Reads a second copy of the last idempotency record, if one follows. The table's item count
-  /// does not include it: see `OperationTable.restoreDuplicate`.
-  private mutating func readDuplicate(_ reader: inout ByteReader) throws(DecodingFault) {
+  /// does not include it: see `IdempotencyTable.restoreDuplicate`.
+  private mutating func readDuplicate(_ reader: inout ByteReader) throws(BinaryDecodingError) {
     guard let item = lastOperation else { return }
     var ahead = reader
     if item.starts(with: try ahead.readRaw(min(item.count, ahead.remaining))) {
@@ -136,25 +137,25 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     lastOperation = nil
   }
 
-  // Reads one item, or many records; false: the end was reached. What is truncated is read again
-  // with the next chunk.
-  private mutating func step(_ reader: inout ByteReader) throws(DecodingFault) -> Bool {
+  // Decodes one item or a run of records. Returns false at the end of the snapshot. Truncated data
+  // is retried with the next chunk.
+  private mutating func step(_ reader: inout ByteReader) throws(BinaryDecodingError) -> Bool {
     switch stage {
     case .header: try readHeader(&reader)
-    case .releasedSessions(left: 0):
+    case .legacySessions(remaining: 0):
       try builder.addItem(of: .addresses, version: 1, from: &reader)
       stage = .records
-    case .releasedSessions(let left):
+    case .legacySessions(let remaining):
       try builder.addItem(of: .sessions, version: 1, from: &reader)
-      stage = .releasedSessions(left: left - 1)
+      stage = .legacySessions(remaining: remaining - 1)
     case .table: try readTable(&reader)
     case .items where lastOperation != nil: try readDuplicate(&reader)
-    case .items(let table, _, left: 0):
+    case .items(let table, _, remaining: 0):
       builder.finish(table)
       stage = .table
-    case .items(let table, let version, let left):
+    case .items(let table, let version, let remaining):
       try readItem(of: table, version: version, &reader)
-      stage = .items(table, version: version, left: left - 1)
+      stage = .items(table, version: version, remaining: remaining - 1)
     case .records:
       if try builder.addRecords(from: &reader) { return true }
       try builder.readEnd(from: &reader)

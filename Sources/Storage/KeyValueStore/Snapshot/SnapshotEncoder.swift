@@ -3,54 +3,53 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// Writes a view as a run of chunks of 256 KiB, the last one shorter: byte for byte equal on every
-/// node whose state is equal. It holds one chunk, the tables beside the keys, and where the
-/// versions of 64 keys are, and never blocks the store.
+/// Encodes a view as chunks of 256 KiB (the last may be shorter), byte-identical on all nodes with
+/// the same state. It buffers one chunk, the auxiliary tables and version pointers for 64 keys, and
+/// never blocks the store.
 ///
-/// ```swift
-/// for chunk in SnapshotEncoder(store.view()) { file.append(chunk) }
-/// ```
-/// `Sendable` as the cursors are: the view that it holds keeps every record as it is.
+///     for chunk in SnapshotEncoder(store.view()) { file.append(chunk) }
+///
+/// `@unchecked Sendable` is safe because the view keeps its records unchanged.
 public struct SnapshotEncoder: Sequence, IteratorProtocol, @unchecked Sendable {
   private let view: StoreView
   private var writer = ByteWriter(capacity: Limits.chunkBytes)
-  /// Where the next chunk begins in what was written.
-  private var taken = 0
-  private var versions: VersionWalk
-  /// Deletions whose keys were begun.
+  /// The offset of the next chunk in `writer`.
+  private var readOffset = 0
+  private var versions: VersionIterator
+  /// The number of range deletion sections started.
   private var deletions = 0
   private var isAtEnd = false
 
   public init(_ view: StoreView) {
     self.view = view
-    versions = VersionWalk(view)
+    versions = VersionIterator(view)
     writeHeader()
-    if view.level > .first { writeTables() } else { writeReleasedTables() }
+    if view.level > .first { writeTables() } else { writeLegacyTables() }
   }
 
   /// The next chunk; nil after the last.
   public mutating func next() -> [UInt8]? {
-    while !isAtEnd, writer.count - taken < Limits.chunkBytes { writeRecord() }
-    let rest = writer.bytes[taken...]
+    while !isAtEnd, writer.count - readOffset < Limits.chunkBytes { writeRecord() }
+    let rest = writer.bytes[readOffset...]
     guard !rest.isEmpty else { return nil }
     guard rest.count > Limits.chunkBytes else {
       defer {
         writer = ByteWriter(capacity: Limits.chunkBytes)
-        taken = 0
+        readOffset = 0
       }
       return Array(rest)
     }
     let chunk = Array(rest.prefix(Limits.chunkBytes))
-    taken += chunk.count
-    if writer.count - taken < Limits.chunkBytes { moveRestToFront() }
+    readOffset += chunk.count
+    if writer.count - readOffset < Limits.chunkBytes { moveRestToFront() }
     return chunk
   }
 
   private mutating func moveRestToFront() {
-    let rest = Array(writer.bytes[taken...])
+    let rest = Array(writer.bytes[readOffset...])
     writer = ByteWriter(capacity: Limits.chunkBytes)
     writer.write(raw: rest)
-    taken = 0
+    readOffset = 0
   }
 
   private mutating func writeHeader() {
@@ -63,7 +62,7 @@ public struct SnapshotEncoder: Sequence, IteratorProtocol, @unchecked Sendable {
     writer.write(view.appliedTime.milliseconds)
   }
 
-  private mutating func writeReleasedTables() {
+  private mutating func writeLegacyTables() {
     writer.write(UInt32(view.sessions.sessions.count))
     for session in view.sessions.sessions.values {
       SnapshotFormat.write(session, to: &writer)
@@ -96,7 +95,7 @@ public struct SnapshotEncoder: Sequence, IteratorProtocol, @unchecked Sendable {
       }
     } else if deletions < view.deletions.deletions.count {
       writer.write(SnapshotFormat.Tag.deletion)
-      versions = VersionWalk(view, of: view.deletions.deletions[deletions])
+      versions = VersionIterator(view, of: view.deletions.deletions[deletions])
       deletions += 1
     } else {
       writer.write(SnapshotFormat.Tag.end)

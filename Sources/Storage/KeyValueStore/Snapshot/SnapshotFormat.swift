@@ -3,35 +3,34 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftTypes
 
-/// The bytes of a whole store, before they are framed and compressed: equal for equal states,
-/// whatever built them.
+/// The serialized form of a store, before framing and compression. Equal states always produce
+/// equal bytes.
 ///
-/// ```
-/// magic "QKVS" | version u8 | [level u8]
-/// revision u64 | compacted u64 | applied index u64 | applied time u64
-/// tables, by name: name u8 | version u8 | item count u32 | items, each with its length u32
-/// 0 end of the tables
-/// records, by key and then revision:
-///   1 live, 2 superseded   key | mod u64 | value | create u64 | version u64 | lease u64
-///   3 tombstone            key | mod u64
-///   from level 4, added to these tags: 16 if order u16 follows mod, 32 if the version is imported
-/// 4 for each deletion of the table of that name: its keys, as such records
-/// 0 end | live records u64 | history records u64 | state hash u64
-/// ```
-/// On the first level the version is 2, and in place of the tables stand the count of the sessions
-/// (u32), the sessions, and the claims of the virtual IP, without names and lengths.
+///     magic "QKVS" | version u8 | [level u8]
+///     revision u64 | compacted u64 | applied index u64 | applied time u64
+///     tables, by tag: tag u8 | version u8 | item count u32 | items, each with a u32 length
+///     0 end of the tables
+///     records, by key and then revision:
+///       1 live, 2 superseded   key | mod u64 | value | create u64 | version u64 | lease u64
+///       3 tombstone            key | mod u64
+///       tag flags from level 4: 16 if order u16 follows mod, 32 if the version is imported
+///     4 once per range deletion, followed by its records
+///     0 end | live records u64 | history records u64 | state hash u64
 ///
-/// Integers are little-endian; keys and values have a 32-bit length. The backlog that a compaction
-/// left is part of the state: it goes along, so that the restored store drops it with the same
-/// entries as its source.
+/// Feature level 1 uses version 2, which replaces the tables with a session count (u32), the
+/// sessions and the VIP claims, without tags or lengths.
+///
+/// Integers are little-endian; keys and values have a 32-bit length. Compacted versions that are
+/// not yet freed are included, so that a restored store drops them at the same entries as its
+/// source.
 enum SnapshotFormat {
   static let magic: [UInt8] = Array("QKVS".utf8)
-  /// Of the first level: what builds of that level can read.
-  static let releasedVersion: UInt8 = 2
+  /// The format version used at feature level 1, which older builds can read.
+  static let legacyVersion: UInt8 = 2
   static let version: UInt8 = 3
   static let endOfTables: UInt8 = 0
 
-  static func version(at level: Level) -> UInt8 { level > .first ? version : releasedVersion }
+  static func version(at level: FeatureLevel) -> UInt8 { level > .first ? version : legacyVersion }
 
   enum Tag {
     static let end: UInt8 = 0
@@ -43,60 +42,60 @@ enum SnapshotFormat {
     static let isImported: UInt8 = 32
   }
 
-  enum AnswerTag {
+  enum ResponseTag {
     static let none: UInt8 = 0
-    static let whole: UInt8 = 1
-    static let forgotten: UInt8 = 2
-    /// The owner comes first, and then the answer.
+    static let encoded: UInt8 = 1
+    static let tooLarge: UInt8 = 2
+    /// Followed by the owner, then by the response's own tag.
     static let owned: UInt8 = 3
   }
 
-  /// ```
-  /// id u64 | time to live u64 | last use u64 | last sequence u64
-  /// | [3 | owner] | answer u8 (0 none, 1 bytes, 2 revision u64)
-  /// ```
+  /// Encodes a session:
+  ///
+  ///     id u64 | time to live u64 | last use u64 | last sequence u64 | [3 | owner] |
+  ///     response u8 (0 none, 1 bytes, 2 revision u64)
   static func write(_ session: Session, to writer: inout ByteWriter) {
     writer.write(session.id)
     writer.write(session.timeToLive)
     writer.write(session.lastUse.milliseconds)
     writer.write(session.lastSequence)
     if let owner = session.owner {
-      writer.write(AnswerTag.owned)
+      writer.write(ResponseTag.owned)
       writer.write(text: owner)
     }
-    switch session.answer {
-    case nil: writer.write(AnswerTag.none)
-    case .whole(let bytes):
-      writer.write(AnswerTag.whole)
+    switch session.response {
+    case nil: writer.write(ResponseTag.none)
+    case .encoded(let bytes):
+      writer.write(ResponseTag.encoded)
       writer.write(sized: bytes)
-    case .forgotten(let revision):
-      writer.write(AnswerTag.forgotten)
+    case .tooLarge(let revision):
+      writer.write(ResponseTag.tooLarge)
       writer.write(revision.number)
     }
   }
 
-  static func readSession(from reader: inout ByteReader) throws(DecodingFault) -> Session {
+  static func readSession(from reader: inout ByteReader) throws(BinaryDecodingError) -> Session {
     var session = Session(
       id: try reader.readUInt64(), timeToLive: try reader.readUInt64(),
       lastUse: LogTime(milliseconds: try reader.readUInt64()))
     session.lastSequence = try reader.readUInt64()
     var tag = try reader.readUInt8()
-    if tag == AnswerTag.owned {
-      session.owner = try reader.readText(limit: Limits.rightsNameBytes)
+    if tag == ResponseTag.owned {
+      session.owner = try reader.readText(limit: Limits.authNameBytes)
       tag = try reader.readUInt8()
     }
     switch tag {
-    case AnswerTag.none: session.answer = nil
-    case AnswerTag.whole:
-      let bytes = try reader.readSized(limit: Limits.answerBytes)
+    case ResponseTag.none: session.response = nil
+    case ResponseTag.encoded:
+      let bytes = try reader.readSized(limit: Limits.responseBytes)
       do {
         _ = try CommandResult(decoding: bytes)
       } catch {
         throw .inconsistent("a stored response is corrupt: \(error)")
       }
-      session.answer = .whole(Array(bytes))
-    case AnswerTag.forgotten:
-      session.answer = .forgotten(Revision(try reader.readUInt64()))
+      session.response = .encoded(Array(bytes))
+    case ResponseTag.tooLarge:
+      session.response = .tooLarge(Revision(try reader.readUInt64()))
     default: throw .unknown("answer", value: UInt64(tag))
     }
     return session
@@ -106,10 +105,10 @@ enum SnapshotFormat {
   /// forgotten u64 | count u32 | by term:
   ///   term u64 | claim (version 1) | claimed u64 | held u8 [u64] | released u8 [u64]
   /// ```
-  static func write(_ ledger: AddressLedger, to writer: inout ByteWriter) {
-    writer.write(ledger.forgotten.nanoseconds)
-    writer.write(UInt32(ledger.entries.count))
-    for entry in ledger.entries {
+  static func write(_ history: VIPClaimHistory, to writer: inout ByteWriter) {
+    writer.write(history.forgotten.nanoseconds)
+    writer.write(UInt32(history.entries.count))
+    for entry in history.entries {
       writer.write(entry.term.number)
       entry.claim.write(to: &writer)
       writer.write(entry.claimedAt.milliseconds)
@@ -120,36 +119,40 @@ enum SnapshotFormat {
     }
   }
 
-  static func readLedger(from reader: inout ByteReader) throws(DecodingFault) -> AddressLedger {
+  static func readClaimHistory(from reader: inout ByteReader) throws(BinaryDecodingError)
+    -> VIPClaimHistory
+  {
     let forgotten = TimeSpan(nanoseconds: try reader.readUInt64())
-    var entries: [AddressLedger.Entry] = []
+    var entries: [VIPClaimHistory.Entry] = []
     for _ in 0..<(try reader.readCount(limit: Limits.claims)) {
       let term = Term(try reader.readUInt64())
       guard term > entries.last?.term ?? .zero else {
         throw .inconsistent("claims of the virtual IP are not in order")
       }
-      let claim = try AddressClaim(from: &reader)
+      let claim = try VIPClaim(from: &reader)
       let claimedAt = LogTime(milliseconds: try reader.readUInt64())
       let heldAt = try readTime(from: &reader)
       entries.append(
-        AddressLedger.Entry(
+        VIPClaimHistory.Entry(
           term: term, claim: claim, claimedAt: claimedAt, heldAt: heldAt,
           releasedAt: try readTime(from: &reader)))
     }
-    return AddressLedger(entries: entries, forgotten: forgotten)
+    return VIPClaimHistory(entries: entries, forgotten: forgotten)
   }
 
   private static func readTime(
     from reader: inout ByteReader
-  ) throws(DecodingFault) -> LogTime? {
+  ) throws(BinaryDecodingError) -> LogTime? {
     guard try reader.readBool() else { return nil }
     return LogTime(milliseconds: try reader.readUInt64())
   }
 
-  static func write(_ record: Record, isNewest: Bool, to writer: inout ByteWriter) {
+  static func write(_ record: VersionRecord, isNewest: Bool, to writer: inout ByteWriter) {
     let info = record.info
     let tag = info.isTombstone ? Tag.tombstone : isNewest ? Tag.live : Tag.superseded
-    let flags = (info.order == 0 ? 0 : Tag.hasOrder) | (info.past == .imported ? Tag.isImported : 0)
+    let flags =
+      (info.order == 0 ? 0 : Tag.hasOrder)
+      | (info.versionEncoding == .imported ? Tag.isImported : 0)
     writer.write(tag | flags)
     writer.write(sized: record.key)
     writer.write(info.modRevision)
@@ -161,11 +164,11 @@ enum SnapshotFormat {
     writer.write(record.lease)
   }
 
-  /// The record that begins at `offset`, its tag, and where it ends; nil when the bytes end before
-  /// it does, or the records end here.
+  /// Decodes the record at `offset`, with its tag and end offset. Nil if it is incomplete or there
+  /// are no more records.
   static func record(
     in bytes: UnsafeRawBufferPointer, at offset: Int
-  ) throws(DecodingFault) -> (record: Record, tag: UInt8, end: Int)? {
+  ) throws(BinaryDecodingError) -> (record: VersionRecord, tag: UInt8, end: Int)? {
     guard offset < bytes.count, bytes[offset] != Tag.end else { return nil }
     let flags = bytes[offset] & (Tag.hasOrder | Tag.isImported)
     let tag = bytes[offset] ^ flags
@@ -180,44 +183,44 @@ enum SnapshotFormat {
       guard bytes.count - end >= 2 else { return nil }
       order = UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: end, as: UInt16.self))
       end += 2
-      guard order > 0, order < Limits.writesOfTransaction else {
+      guard order > 0, order < Limits.writesPerTransaction else {
         throw .inconsistent("a record's order")
       }
     }
     if tag == Tag.tombstone {
       guard flags & Tag.isImported == 0 else { throw .inconsistent("an imported deletion") }
-      return (Record.tombstone(key: key, at: modRevision, order: order), tag, end)
+      return (VersionRecord.tombstone(key: key, at: modRevision, order: order), tag, end)
     }
     guard let value = try field(in: bytes, at: &end),
       let createRevision = number(in: bytes, at: &end),
       let version = number(in: bytes, at: &end), let lease = number(in: bytes, at: &end)
     else { return nil }
-    let record = Record.make(
+    let record = VersionRecord.make(
       key: key, value: value, createRevision: createRevision, modRevision: modRevision,
       version: version, lease: lease, order: order, isImported: flags & Tag.isImported != 0)
     return (record, tag, end)
   }
 
   @inline(__always)
-  private static func number(in bytes: UnsafeRawBufferPointer, at place: inout Int) -> UInt64? {
-    guard bytes.count - place >= 8 else { return nil }
-    defer { place += 8 }
-    return UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self))
+  private static func number(in bytes: UnsafeRawBufferPointer, at offset: inout Int) -> UInt64? {
+    guard bytes.count - offset >= 8 else { return nil }
+    defer { offset += 8 }
+    return UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
   }
 
   @inline(__always)
   private static func field(
-    in bytes: UnsafeRawBufferPointer, at place: inout Int
-  ) throws(DecodingFault) -> UnsafeRawBufferPointer? {
-    guard bytes.count - place >= 4 else { return nil }
+    in bytes: UnsafeRawBufferPointer, at offset: inout Int
+  ) throws(BinaryDecodingError) -> UnsafeRawBufferPointer? {
+    guard bytes.count - offset >= 4 else { return nil }
     let count = Int(
-      UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: place, as: UInt32.self)))
+      UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt32.self)))
     guard count <= Limits.fieldBytes else {
       throw .tooLong(length: count, limit: Limits.fieldBytes)
     }
-    let start = place + 4
+    let start = offset + 4
     guard bytes.count - start >= count else { return nil }
-    place = start + count
-    return UnsafeRawBufferPointer(rebasing: bytes[start..<place])
+    offset = start + count
+    return UnsafeRawBufferPointer(rebasing: bytes[start..<offset])
   }
 }

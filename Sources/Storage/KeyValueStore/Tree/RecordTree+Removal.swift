@@ -1,59 +1,60 @@
 extension RecordTree {
-  /// A node below this is joined with a neighbour when both together leave room to grow.
-  private static let sparse = Node.capacity / 4
-  private static let roomy = Node.capacity * 3 / 4
+  /// A node with fewer entries is merged with a sibling if their total is at most `mergeThreshold`.
+  private static let underflowThreshold = BTreeNode.capacity / 4
+  private static let mergeThreshold = BTreeNode.capacity * 3 / 4
 
-  /// Takes out the record that `find(position)` finds.
-  mutating func remove(_ position: Position) -> Record? {
+  /// Removes and returns the record with the position's key, if any.
+  mutating func remove(_ position: KeyPosition) -> VersionRecord? {
     guard find(position) != nil else { return nil }
     let removed = Self.remove(position, from: &root, low: nil, high: nil)
     while !root.isLeaf, root.count == 1 { root = root.children[0] }
-    // Where ranges were cut out, thin nodes may stand side by side and end empty together.
-    if !root.isLeaf, root.total == 0 { self = RecordTree() }
+    // Range removals can leave adjacent underfull nodes that all become empty.
+    if !root.isLeaf, root.recordCount == 0 { self = RecordTree() }
     return removed
   }
 
-  mutating func removeFirst() -> Record? { first.flatMap { remove(Position($0.key)) } }
+  mutating func removeFirst() -> VersionRecord? { first.flatMap { remove(KeyPosition($0.key)) } }
 
   private static func remove(
-    _ position: Position, from node: inout Node, low: UnsafePointer<Fence>?,
-    high: UnsafePointer<Fence>?
-  ) -> Record {
+    _ position: KeyPosition, from node: inout BTreeNode, low: UnsafePointer<SeparatorKey>?,
+    high: UnsafePointer<SeparatorKey>?
+  ) -> VersionRecord {
     if !isKnownUniquelyReferenced(&node) { node = node.copy() }
     if node.isLeaf { return node.remove(at: node.lowerBound(position)) }
     let index = node.child(of: position)
-    let fences = node.fences
+    let separators = node.separators
     let removed = remove(
       position, from: &node.children[index],
-      low: index == 0 ? low : UnsafePointer(fences + index - 1),
-      high: index == node.count - 1 ? high : UnsafePointer(fences + index))
-    node.tallies[index] = node.tallies[index] - removed.tally
-    if node.children[index].count < sparse {
-      if index == 0 || !join(index - 1, of: node, low: low, high: high) {
-        _ = join(index, of: node, low: low, high: high)
+      low: index == 0 ? low : UnsafePointer(separators + index - 1),
+      high: index == node.count - 1 ? high : UnsafePointer(separators + index))
+    node.childStats[index] = node.childStats[index] - removed.stats
+    if node.children[index].count < underflowThreshold {
+      if index == 0 || !mergeChildren(index - 1, of: node, low: low, high: high) {
+        _ = mergeChildren(index, of: node, low: low, high: high)
       }
     }
     return removed
   }
 
-  /// Joins child `index` with the next one if both are small enough, or one is empty. So the only
-  /// empty leaf there can be is the only child of its parent.
-  private static func join(
-    _ index: Int, of node: Node, low: UnsafePointer<Fence>?, high: UnsafePointer<Fence>?
+  /// Merges child `index` with its right sibling if both are small enough or one is empty. An empty
+  /// leaf can therefore only be its parent's sole child.
+  private static func mergeChildren(
+    _ index: Int, of node: BTreeNode, low: UnsafePointer<SeparatorKey>?,
+    high: UnsafePointer<SeparatorKey>?
   ) -> Bool {
     guard index + 1 < node.count else { return false }
     let sizes = (node.children[index].count, node.children[index + 1].count)
-    guard sizes.0 == 0 || sizes.1 == 0 || sizes.0 + sizes.1 <= roomy else { return false }
+    guard sizes.0 == 0 || sizes.1 == 0 || sizes.0 + sizes.1 <= mergeThreshold else { return false }
     if !isKnownUniquelyReferenced(&node.children[index]) {
       node.children[index] = node.children[index].copy()
     }
-    let (right, fence) = node.removeChild(after: index)
+    let (right, separator) = node.removeChild(after: index)
     let left = node.children[index]
-    left.absorb(right, behind: fence)
-    left.refit(
-      low: index == 0 ? low : UnsafePointer(node.fences + index - 1),
-      high: index == node.count - 1 ? high : UnsafePointer(node.fences + index))
-    node.tallies[index] = left.tally
+    left.merge(right, after: separator)
+    left.rebuildPrefixes(
+      low: index == 0 ? low : UnsafePointer(node.separators + index - 1),
+      high: index == node.count - 1 ? high : UnsafePointer(node.separators + index))
+    node.childStats[index] = left.stats
     return true
   }
 }

@@ -1,30 +1,27 @@
-/// An ordered set of records: a B+tree, persistent by copy on write. Copying the value copies one
-/// reference; a change then copies the nodes on one path, and only those that another copy still
-/// shares.
+/// A copy-on-write B+tree of records. Copying the tree copies one reference; a mutation then copies
+/// only the shared nodes on one path.
 ///
-/// It holds one record a key, the newest of its chain. The store keeps two trees: *live*, of the
-/// keys that exist, and *graves*, of the tombstones of those that do not and whose versions are
-/// kept. A key is in one of them at most.
+/// It holds the newest record of each key. The store has one tree for live keys and one for
+/// tombstones, and a key is in at most one of them.
 ///
-/// `Sendable` is true although unchecked: fences never change, records only as `Record` says, and a
-/// node is changed only while one tree alone refers to it.
+/// `@unchecked Sendable` is safe: separators are immutable, records change only as `VersionRecord`
+/// describes, and only uniquely referenced nodes are modified.
 ///
-/// Invariants: records stand in order of their keys, all different; every record of a subtree lies
-/// between its fences; a branch tallies the records below each child; all leaves have height 0 and
-/// the same depth.
+/// Invariants: keys are unique and sorted; every record of a subtree lies between its separators; a
+/// branch has statistics for each child; all leaves have height 0 and the same depth.
 struct RecordTree: @unchecked Sendable {
-  var root: Node
+  var root: BTreeNode
 
-  init() { root = Node.make(height: 0, skip: 0) }
+  init() { root = BTreeNode.make(height: 0, skip: 0) }
 
-  var count: Int { root.total }
+  var count: Int { root.recordCount }
 
   var isEmpty: Bool { root.count == 0 }
 
-  var first: Record? { Cursor(self, from: .start).record }
+  var first: VersionRecord? { TreeCursor(self, from: .start).record }
 
   /// The record of the position's key.
-  func find(_ position: Position) -> Record? {
+  func find(_ position: KeyPosition) -> VersionRecord? {
     var node = Unmanaged.passUnretained(root)
     while !node.isLeaf { node = node.child(at: node.child(of: position)) }
     return node._withUnsafeGuaranteedRef { leaf in
@@ -37,13 +34,13 @@ struct RecordTree: @unchecked Sendable {
   }
 
   /// How many records precede `position`.
-  func rank(of position: Position) -> Int {
+  func rank(of position: KeyPosition) -> Int {
     var node = Unmanaged.passUnretained(root)
     var rank = 0
     while !node.isLeaf {
       let index = node.child(of: position)
       node._withUnsafeGuaranteedRef { branch in
-        for i in 0..<index { rank += branch.tallies[i].records }
+        for i in 0..<index { rank += branch.childStats[i].records }
       }
       node = node.child(at: index)
     }
@@ -52,43 +49,43 @@ struct RecordTree: @unchecked Sendable {
 }
 
 extension RecordTree {
-  func count(in bounds: Bounds) -> Int {
+  func count(in bounds: KeyBounds) -> Int {
     max(0, (bounds.high.map { rank(of: $0) } ?? count) - rank(of: bounds.low))
   }
 
-  /// How many records a range has, and their bytes: two descents, whatever it holds.
-  func tally(in bounds: Bounds) -> Tally {
-    let end = bounds.high.map { tally(before: $0) } ?? root.tally
-    let all = end - tally(before: bounds.low)
-    return all.records > 0 ? all : Tally()
+  /// The count and size of the records in a range, computed in two descents regardless of its size.
+  func stats(in bounds: KeyBounds) -> SubtreeStats {
+    let end = bounds.high.map { stats(before: $0) } ?? root.stats
+    let all = end - stats(before: bounds.low)
+    return all.records > 0 ? all : SubtreeStats()
   }
 
-  private func tally(before position: Position) -> Tally {
+  private func stats(before position: KeyPosition) -> SubtreeStats {
     var node = root
-    var tally = Tally()
+    var stats = SubtreeStats()
     while !node.isLeaf {
       let index = node.child(of: position)
-      for i in 0..<index { tally += node.tallies[i] }
+      for i in 0..<index { stats += node.childStats[i] }
       node = node.children[index]
     }
-    for i in 0..<node.lowerBound(position) { tally += node.records[i].tally }
-    return tally
+    for i in 0..<node.lowerBound(position) { stats += node.records[i].stats }
+    return stats
   }
 }
 
-// A descent through nodes that the tree holds: no reference is counted on the way, which would cost
-// more than the comparisons.
-extension Unmanaged<Node> {
+// Descends without reference counting, which would cost more than the comparisons. The tree keeps
+// the nodes alive.
+extension Unmanaged<BTreeNode> {
   @inline(__always)
   fileprivate var isLeaf: Bool { _withUnsafeGuaranteedRef { $0.isLeaf } }
 
   @inline(__always)
-  fileprivate func child(of position: Position) -> Int {
+  fileprivate func child(of position: KeyPosition) -> Int {
     _withUnsafeGuaranteedRef { $0.child(of: position) }
   }
 
   @inline(__always)
-  fileprivate func child(at index: Int) -> Unmanaged<Node> {
+  fileprivate func child(at index: Int) -> Unmanaged<BTreeNode> {
     _withUnsafeGuaranteedRef { $0.unretainedChild(at: index) }
   }
 }

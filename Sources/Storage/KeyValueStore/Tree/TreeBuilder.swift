@@ -1,75 +1,75 @@
-/// Builds a tree from records that come in its order: full nodes from the leaves up, and no
-/// descent for any record. That they come in order is the caller's promise.
+/// Bulk-loads a tree from sorted records, filling nodes bottom-up without any descent. The order is
+/// not checked.
 ///
-/// A node is under construction here and nowhere else, hence `Sendable` although unchecked.
+/// `@unchecked Sendable` is safe because nodes under construction are not shared.
 struct TreeBuilder: ~Copyable, @unchecked Sendable {
-  /// A node to which more is added, and the fence in front of it; nil at the tree's left end.
-  private struct Edge {
-    var node: Node
-    var low: Fence?
+  /// A node being filled, and its lower separator, which is nil at the tree's left edge.
+  private struct OpenNode {
+    var node: BTreeNode
+    var low: SeparatorKey?
   }
 
-  private var leaf = Edge(node: Node.make(height: 0, skip: 0))
+  private var leaf = OpenNode(node: BTreeNode.make(height: 0, skip: 0))
   /// The rightmost branch of each height, from 1 up.
-  private var branches: [Edge] = []
+  private var branches: [OpenNode] = []
   private(set) var count = 0
 
-  /// Adds a record behind all others.
-  mutating func append(_ record: Record) {
+  /// Appends a record, which must sort after all previous ones.
+  mutating func append(_ record: VersionRecord) {
     if leaf.node.isFull {
-      let last = leaf.node.records[Node.capacity - 1].position
-      let fence = Fence.between(last, record.position)
+      let last = leaf.node.records[BTreeNode.capacity - 1].position
+      let separator = SeparatorKey.between(last, record.position)
       let full = leaf
-      leaf = Edge(node: Node.make(height: 0, skip: 0), low: fence)
-      close(full, before: fence)
+      leaf = OpenNode(node: BTreeNode.make(height: 0, skip: 0), low: separator)
+      close(full, before: separator)
     }
-    let place = leaf.node.count
-    (leaf.node.records + place).initialize(to: record)
-    leaf.node.info.count = place + 1
+    let index = leaf.node.count
+    (leaf.node.records + index).initialize(to: record)
+    leaf.node.info.count = index + 1
     count += 1
   }
 
-  /// The tree of all records so far; the builder begins anew.
+  /// Returns the finished tree and resets the builder.
   mutating func finish() -> RecordTree {
     var edge = leaf
-    // A root that has got a parent of its own makes one more level to close.
+    // Closing a node can add a level, so `branches.count` may grow during the loop.
     var height = 0
     while height < branches.count {
       close(edge, before: nil)
       edge = branches[height]
       height += 1
     }
-    edge.node.refit(between: edge.low, nil)
+    edge.node.rebuildPrefixes(between: edge.low, nil)
     var tree = RecordTree()
     tree.root = edge.node
     self = TreeBuilder()
     return tree
   }
 
-  // Nothing more is added to the node: its fences, and so its heads, are known now.
-  private mutating func close(_ edge: Edge, before high: Fence?) {
-    edge.node.refit(between: edge.low, high)
-    add(edge.node, behind: edge.low)
+  // The node is complete, so its separators are known and its key prefixes can be computed.
+  private mutating func close(_ edge: OpenNode, before high: SeparatorKey?) {
+    edge.node.rebuildPrefixes(between: edge.low, high)
+    add(edge.node, after: edge.low)
   }
 
-  private mutating func add(_ child: Node, behind fence: Fence?) {
+  private mutating func add(_ child: BTreeNode, after separator: SeparatorKey?) {
     let level = child.info.height
     if level == branches.count {
-      branches.append(Edge(node: Node.make(height: level + 1, skip: 0), low: nil))
+      branches.append(OpenNode(node: BTreeNode.make(height: level + 1, skip: 0), low: nil))
     } else if branches[level].node.isFull {
-      // The fence moves up: it stands between two branches now.
+      // The separator moves up a level, because it now separates two branches.
       let full = branches[level]
-      branches[level] = Edge(node: Node.make(height: level + 1, skip: 0), low: fence)
-      close(full, before: fence)
+      branches[level] = OpenNode(node: BTreeNode.make(height: level + 1, skip: 0), low: separator)
+      close(full, before: separator)
     }
     let branch = branches[level].node
-    branch.append(child, tally: child.tally, behind: branch.count == 0 ? nil : fence)
+    branch.append(child, stats: child.stats, after: branch.count == 0 ? nil : separator)
   }
 }
 
-extension Node {
-  fileprivate func refit(between low: Fence?, _ high: Fence?) {
-    guard var low, var high else { return refit(low: nil, high: nil) }
-    refit(low: &low, high: &high)
+extension BTreeNode {
+  fileprivate func rebuildPrefixes(between low: SeparatorKey?, _ high: SeparatorKey?) {
+    guard var low, var high else { return rebuildPrefixes(low: nil, high: nil) }
+    rebuildPrefixes(low: &low, high: &high)
   }
 }

@@ -6,24 +6,27 @@ internal import ClientProtocol
 struct ChangeSearch {
   private let view: StoreView
   private let query: WatchQuery
-  private let bounds: Bounds
+  private let bounds: KeyBounds
   private let start: WatchPosition
   private let first: UInt64
-  private let most: Int
-  private var found: [Change] = []
-  /// Once more than `most` are found: no later change can be on the page.
-  private var cutoff: Change?
+  private let limit: Int
+  private var found: [KeyChange] = []
+  /// Set once more than `limit` changes are found. Later changes cannot be on the page.
+  private var cutoff: KeyChange?
 
-  init(_ view: StoreView, _ query: WatchQuery, _ bounds: Bounds, after: WatchPosition, most: Int) {
-    (self.view, self.query, self.bounds, self.most) = (view, query, bounds, most)
+  init(
+    _ view: StoreView, _ query: WatchQuery, _ bounds: KeyBounds, after: WatchPosition, limit: Int
+  ) {
+    (self.view, self.query, self.bounds, self.limit) = (view, query, bounds, limit)
     (start, first) = (after, after.firstRevision.number)
   }
 
-  /// - Returns: changes in order: more than `most`, or all up to the revision `searched`.
-  mutating func run() -> (changes: [Change], searched: Revision) {
+  /// - Returns: the changes in order: either more than `limit`, or all through the revision
+  ///   `searched`.
+  mutating func run() -> (changes: [KeyChange], searched: Revision) {
     var searched = view.revision
     let position = view.index.firstPosition(from: first)
-    // The trees skip the changes of other ranges, but cannot stop after a page.
+    // A tree search skips changes outside the range, but cannot stop after one page.
     if view.index.count - position <= Limits.changesWithoutTrees || !searchTrees() {
       (found, cutoff) = ([], nil)
       searched = searchIndex(from: position)
@@ -32,12 +35,12 @@ struct ChangeSearch {
     return (found, searched)
   }
 
-  /// - Returns: false if it gave up, because the range has more changes than a page.
+  /// - Returns: false if the search was aborted because the range has too many changes.
   private mutating func searchTrees() -> Bool {
     let (view, bounds, first) = (view, bounds, first)
-    var budget = 2 * most
-    func addVersions(of newest: Record) -> Bool {
-      var record: Record? = newest
+    var budget = 2 * limit
+    func addVersions(of newest: VersionRecord) -> Bool {
+      var record: VersionRecord? = newest
       while let version = record, version.info.modRevision >= first, budget > 0 {
         add(version)
         record = view.predecessor(of: version)
@@ -47,9 +50,9 @@ struct ChangeSearch {
       return budget > 0
     }
     guard view.live.allSatisfy(in: bounds, since: first, addVersions),
-      view.graves.allSatisfy(in: bounds, since: first, addVersions)
+      view.tombstones.allSatisfy(in: bounds, since: first, addVersions)
     else { return false }
-    for deletion in view.deletions.since(first - 1) where deletion.touches(bounds) {
+    for deletion in view.deletions.since(first - 1) where deletion.overlaps(bounds) {
       let isComplete = deletion.keys.allSatisfy(in: bounds) { record in
         add(record, of: deletion)
         return addVersions(of: record)
@@ -59,23 +62,23 @@ struct ChangeSearch {
     return true
   }
 
-  /// - Returns: the last revision that it searched.
+  /// - Returns: the last revision searched.
   private mutating func searchIndex(from start: Int) -> Revision {
     var position = start
     var deletions = view.deletions.since(first - 1)
     let count = view.index.count
-    for _ in 0..<Limits.revisionsSearchedAtOnce {
+    for _ in 0..<Limits.revisionsSearchedPerPage {
       let next = position < count ? view.index[position].info.modRevision : .max
       let revision = min(next, deletions.first?.revision ?? .max)
       guard revision < .max else { return view.revision }
-      guard found.count <= most else { return Revision(revision - 1) }
+      guard found.count <= limit else { return Revision(revision - 1) }
       if next == revision {
         let positions = view.index.positions(ofRevisionAt: position)
         addRecords(at: positions, of: revision)
         position = positions.upperBound
       }
       while let deletion = deletions.first, deletion.revision == revision {
-        if query.wantsDeletes, deletion.touches(bounds) { addKeys(of: deletion) }
+        if query.wantsDeletes, deletion.overlaps(bounds) { addKeys(of: deletion) }
         deletions = deletions.dropFirst()
       }
     }
@@ -84,12 +87,12 @@ struct ChangeSearch {
   }
 
   private mutating func addRecords(at positions: Range<Int>, of revision: UInt64) {
-    // A revision with more records than a transaction can write has no order but that of its keys.
-    let isInKeyOrder = !query.inOperationOrder || positions.count > Limits.recordsOfTransaction
+    // A revision with more records than a transaction can write is ordered by key only.
+    let isInKeyOrder = !query.inOperationOrder || positions.count > Limits.recordsPerTransaction
     let sent = isInKeyOrder && revision == first ? start.key : nil
     let low = bounds.low
     let from = view.index.firstPosition(in: positions) { record in
-      !Position(record.key).precedes(low) && sent.map { record.follows($0) } ?? true
+      !KeyPosition(record.key).precedes(low) && sent.map { record.follows($0) } ?? true
     }
     for position in from..<positions.upperBound {
       let record = view.index[position]
@@ -103,19 +106,19 @@ struct ChangeSearch {
     guard sent == nil || order >= start.order else { return }
     var rest = bounds
     (sent ?? []).withUnsafeBytes { key in
-      let after = Position(key, revision: .max)
+      let after = KeyPosition(key, revision: .max)
       if sent != nil, order == start.order, rest.low.precedes(after) { rest.low = after }
       _ = deletion.keys.allSatisfy(in: rest) { add($0, of: deletion) }
     }
   }
 
-  /// - Returns: false if the change comes too late for the page.
+  /// - Returns: false if the change lies beyond the page's cutoff.
   @discardableResult
-  private mutating func add(_ record: Record, of deletion: RangeDeletion? = nil) -> Bool {
-    let change = Change(
+  private mutating func add(_ record: VersionRecord, of deletion: RangeDeletion? = nil) -> Bool {
+    let change = KeyChange(
       revision: deletion?.revision ?? record.info.modRevision,
       order: query.inOperationOrder ? deletion?.order ?? record.info.order : 0, record: record,
-      kind: deletion != nil ? .cut : record.isTombstone ? .delete : .put)
+      kind: deletion != nil ? .rangeDelete : record.isTombstone ? .delete : .put)
     if let cutoff, cutoff.precedes(change) { return false }
     guard change.kind == .put ? query.wantsPuts : query.wantsDeletes else { return true }
     if change.revision == first, let sent = start.key,
@@ -124,16 +127,16 @@ struct ChangeSearch {
       return true
     }
     found.append(change)
-    if found.count > 2 * (most + 1) {
+    if found.count > 2 * (limit + 1) {
       found.sort { $0.precedes($1) }
-      found.removeSubrange((most + 1)...)
+      found.removeSubrange((limit + 1)...)
       cutoff = found.last
     }
     return true
   }
 }
 
-extension Record {
+extension VersionRecord {
   fileprivate func follows(_ other: Bytes) -> Bool {
     other.withUnsafeBytes { KeyOrder.compare(key, $0) > 0 }
   }

@@ -1,22 +1,22 @@
 internal import Determinism
 
-/// Every version and tombstone since the compacted revision, by revision and then by key, so that
-/// a watch finds its next changes without searching all keys.
+/// All versions and tombstones since the compacted revision, ordered by revision and then key, so
+/// that a watch finds its next changes without scanning all keys.
 ///
-/// It follows from the records, and is no part of the replicated state. Range deletions are in
-/// `DeletionTable` instead.
+/// Derived from the records and not replicated. Range deletions are in `RangeDeletionTable`
+/// instead.
 struct RevisionIndex: Sendable {
-  // Unchecked: see `Record`.
+  // `@unchecked Sendable` is safe because the index reads only immutable record fields.
   private struct Item: @unchecked Sendable {
-    let record: Record
+    let record: VersionRecord
   }
 
-  /// Collects the records of a snapshot, which come by key.
+  /// Builds the index from a snapshot's records, which arrive in key order.
   struct Builder: @unchecked Sendable {
-    // With the revision at hand, sorting need not load the records.
-    private var records: [(revision: UInt64, record: Record)] = []
+    // The revision is stored inline so that sorting rarely loads the records.
+    private var records: [(revision: UInt64, record: VersionRecord)] = []
 
-    mutating func add(_ record: Record) { records.append((record.info.modRevision, record)) }
+    mutating func add(_ record: VersionRecord) { records.append((record.info.modRevision, record)) }
 
     mutating func finish() -> RevisionIndex {
       records.sort {
@@ -30,17 +30,17 @@ struct RevisionIndex: Sendable {
     }
   }
 
-  // Nil once removed, as in `Garbage`.
+  // Removed items are set to nil, to release their records before the chunk is freed.
   private var items = ChunkedQueue<Item?>()
 
   var count: Int { items.count }
 
-  subscript(position: Int) -> Record {
+  subscript(position: Int) -> VersionRecord {
     guard let item = items[position] else { preconditionFailure("RevisionIndex: \(position)") }
     return item.record
   }
 
-  mutating func append(_ record: Record) { items.append(Item(record: record)) }
+  mutating func append(_ record: VersionRecord) { items.append(Item(record: record)) }
 
   /// Puts the records of the newest revision into key order.
   mutating func sortTail(from revision: UInt64) {
@@ -72,12 +72,12 @@ struct RevisionIndex: Sendable {
   /// The positions of all records of the revision whose first is at `start`.
   func positions(ofRevisionAt start: Int) -> Range<Int> {
     let revision = self[start].info.modRevision
-    let isAlone = start + 1 == count || self[start + 1].info.modRevision > revision
-    return start..<(isAlone ? start + 1 : firstPosition(from: revision + 1))
+    let isSingleRecord = start + 1 == count || self[start + 1].info.modRevision > revision
+    return start..<(isSingleRecord ? start + 1 : firstPosition(from: revision + 1))
   }
 
   /// A binary search: `predicate` must hold for all records after the first that satisfies it.
-  func firstPosition(in positions: Range<Int>, where predicate: (Record) -> Bool) -> Int {
+  func firstPosition(in positions: Range<Int>, where predicate: (VersionRecord) -> Bool) -> Int {
     var (low, high) = (positions.lowerBound, positions.upperBound)
     while low < high {
       let middle = (low + high) / 2

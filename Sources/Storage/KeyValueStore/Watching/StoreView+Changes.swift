@@ -2,12 +2,12 @@ public import BinaryCodec
 public import ClientProtocol
 internal import RaftTypes
 
-/// Where a watch stands: everything up to here was told.
+/// A watch's position in the event history. All events up to it have been sent.
 public struct WatchPosition: Hashable, Sendable {
   public let revision: Revision
-  /// The last key of that revision that was told; nil: all of them were.
+  /// The last key sent for `revision`, or nil if the whole revision was sent.
   public let key: Bytes?
-  /// That of the key's change: see `Change.order`.
+  /// The position of the write to `key` within its transaction.
   var order: UInt16 = 0
 
   /// The first revision with changes that were not sent.
@@ -19,42 +19,41 @@ public struct WatchPosition: Hashable, Sendable {
   }
 }
 
-/// What follows a position, as far as it fits into one answer.
+/// The events after a watch position that fit in one response.
 public struct ChangePage: Sendable {
-  /// Ascending.
+  /// The events, grouped by revision in ascending order.
   public let revisions: [RevisionEvents]
-  /// Where to go on.
+  /// The position from which to resume.
   public let end: WatchPosition
-  /// There may be more.
+  /// Whether the page was truncated, so that more events may follow.
   public let isCut: Bool
 }
 
 extension StoreView {
-  /// The oldest revision from which on every change is known.
+  /// The oldest revision from which a watch can receive every change.
   public var oldestChange: Revision {
-    keepsLast && compacted > Revision(0) ? compacted : compacted.next
+    keepsBoundaryDeletes && compacted > Revision(0) ? compacted : compacted.next
   }
 
-  /// Whether what happened at the compacted revision itself is still known. The first level forgets
-  /// its deletions.
-  var keepsLast: Bool { level > .first }
+  /// Whether deletions at exactly the compacted revision are kept. Feature level 1 drops them.
+  var keepsBoundaryDeletes: Bool { level > .first }
 
   /// The changes of a range after a position, by revision and then by key.
   ///
   /// The work for one page is bounded, so a page may be empty although more follows.
   public func changes(
-    after start: WatchPosition, _ query: WatchQuery, most: Int? = nil
-  ) throws(StoreRefusal) -> ChangePage {
-    let most = most ?? Limits.changesAtOnce
+    after start: WatchPosition, _ query: WatchQuery, most limit: Int? = nil
+  ) throws(StoreRejection) -> ChangePage {
+    let limit = limit ?? Limits.changesPerPage
     guard start.firstRevision >= oldestChange else { throw .compacted(oldest: oldestChange) }
     let (found, searched) = query.range.withBounds { bounds in
-      var search = ChangeSearch(self, query, bounds, after: start, most: most)
+      var search = ChangeSearch(self, query, bounds, after: start, limit: limit)
       return search.run()
     }
-    return page(found, through: searched, query, most)
+    return page(found, through: searched, query, limit)
   }
 
-  /// The changes of all keys from a revision on. Counting stops beyond `limit`.
+  /// The number of changes to any key at or after `revision`. Counting stops beyond `limit`.
   func changeCount(from revision: UInt64, limit: Int) -> Int {
     var count = index.count - index.firstPosition(from: revision)
     for deletion in deletions.since(revision - 1) {
@@ -65,21 +64,22 @@ extension StoreView {
   }
 
   private func page(
-    _ found: [Change], through searched: Revision, _ query: WatchQuery, _ most: Int
+    _ found: [KeyChange], through searched: Revision, _ query: WatchQuery, _ limit: Int
   ) -> ChangePage {
     var revisions: [RevisionEvents] = []
     var events: [KeyEvent] = []
     var bytes = 0
-    for (place, change) in found.enumerated() {
-      let isFull = place == most || bytes >= Limits.pageBytes
-      if let last = place > 0 ? found[place - 1] : nil, isFull || last.revision != change.revision {
-        let isPart = last.revision == change.revision
+    for (offset, change) in found.enumerated() {
+      let isFull = offset == limit || bytes >= Limits.pageBytes
+      if let last = offset > 0 ? found[offset - 1] : nil, isFull || last.revision != change.revision
+      {
+        let isPartial = last.revision == change.revision
         let revision = Revision(last.revision)
-        revisions.append(RevisionEvents(revision: revision, events: events, isPart: isPart))
+        revisions.append(RevisionEvents(revision: revision, events: events, isPart: isPartial))
         events = []
         if isFull {
-          var end = WatchPosition(revision, key: isPart ? Array(last.record.key)[...] : nil)
-          if isPart { end.order = last.order }
+          var end = WatchPosition(revision, key: isPartial ? Array(last.record.key)[...] : nil)
+          if isPartial { end.order = last.order }
           return ChangePage(revisions: revisions, end: end, isCut: true)
         }
       }
@@ -96,16 +96,17 @@ extension StoreView {
 }
 
 extension Store {
-  /// See `StoreView.oldestChange`.
+  /// The oldest revision from which a watch can receive every change.
   public var oldestChange: Revision { contents.oldestChange }
 
-  /// Whether all keys together have more than `limit` changes after a position.
+  /// Whether the store has more than `limit` changes, across all keys, after `start`.
   package func hasChanges(after start: WatchPosition, beyond limit: Int) -> Bool {
     contents.changeCount(from: start.firstRevision.number, limit: limit) > limit
   }
 
-  /// The keys that were written or deleted after a revision, some of them more than once.
-  /// - Returns: nil if there are more than `most`, or many were deleted at once.
+  /// The keys written or deleted after `revision`, possibly with duplicates.
+  /// - Returns: nil if there are too many, `revision` is compacted, or a range deletion has
+  ///   occurred since.
   public mutating func changedKeys(after revision: Revision, most: Int) -> [Bytes]? {
     guard revision >= contents.compacted, contents.deletions.since(revision.number).isEmpty else {
       return nil
@@ -114,10 +115,10 @@ extension Store {
     return positions.count <= most ? positions.map { Array(contents.index[$0].key)[...] } : nil
   }
 
-  /// See `StoreView.changes`.
+  /// One page of the changes in the query's range after `start`.
   public func changes(
     after start: WatchPosition, _ query: WatchQuery
-  ) throws(StoreRefusal) -> ChangePage {
+  ) throws(StoreRejection) -> ChangePage {
     try contents.changes(after: start, query)
   }
 }

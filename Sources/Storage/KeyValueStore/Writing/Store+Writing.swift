@@ -2,30 +2,30 @@ internal import BinaryCodec
 internal import ClientProtocol
 
 extension Store {
-  /// Puts one key at `revision`, which the caller makes the store's; returns the key as it was, if
-  /// asked for.
+  /// Puts one key at `revision` and returns its previous value, if requested. The caller must
+  /// advance the store's revision.
   mutating func write(_ put: Put, at revision: Revision, order: UInt16 = 0) -> KeyValue? {
     // Read before the closure, which would copy the whole put otherwise.
     let (lease, wantsPrevious, origin) = (put.lease?.number ?? 0, put.wantsPrevious, put.origin)
     return put.key.withUnsafeBytes { key in
       put.value.withUnsafeBytes { value in
-        var added: Record?
+        var added: VersionRecord?
         var replaced: Int?
         var oldLease: UInt64 = 0
         var previous: KeyValue?
-        contents.live.insert(at: Position(key)) { present in
-          replaced = present?.byteCount
-          if let present, present.info.hasLease { oldLease = present.lease }
-          if wantsPrevious { previous = present.map { KeyValue($0) } }
-          let created = present?.createRevision ?? revision.number
-          let version = (present?.version ?? 0) + 1
+        contents.live.insert(at: KeyPosition(key)) { existing in
+          replaced = existing?.byteCount
+          if let existing, existing.info.hasLease { oldLease = existing.lease }
+          if wantsPrevious { previous = existing.map { KeyValue($0) } }
+          let created = existing?.createRevision ?? revision.number
+          let version = (existing?.version ?? 0) + 1
           let imported = origin.flatMap {
             $0.createRevision.number == created && $0.version == version ? nil : $0
           }
-          let record = Record.make(
+          let record = VersionRecord.make(
             key: key, value: value, createRevision: imported?.createRevision.number ?? created,
             modRevision: revision.number, version: imported?.version ?? version, lease: lease,
-            order: order, isImported: imported != nil, superseding: present)
+            order: order, isImported: imported != nil, superseding: existing)
           added = record
           return record
         }
@@ -39,8 +39,8 @@ extension Store {
     }
   }
 
-  // - Parameter old: bytes of the version that it superseded; nil: the key did not exist.
-  private mutating func account(for record: Record, replacing old: Int?) {
+  // `old` is the size in bytes of the superseded version, or nil if the key did not exist.
+  private mutating func account(for record: VersionRecord, replacing old: Int?) {
     contents.recordHash &+= record.stateHash
     contents.liveBytes += record.byteCount
     contents.index.append(record)
@@ -49,32 +49,33 @@ extension Store {
       contents.historyBytes += old
       contents.historyCount += 1
       garbage.append(supersededBy: record)
-    } else if !contents.graves.isEmpty,
-      let tombstone = contents.graves.remove(Position(record.key))
+    } else if !contents.tombstones.isEmpty,
+      let tombstone = contents.tombstones.remove(KeyPosition(record.key))
     {
       record.supersede(tombstone)
     }
   }
 
   mutating func execute(_ delete: Delete, at revision: Revision) -> CommandResult {
-    let most = Limits.previousBytes
-    if delete.wantsPrevious, contents.liveBytes(in: delete.range, limit: most) > most {
-      return result(.refused(.answerTooLong(limit: UInt64(most))))
+    let limit = Limits.previousBytes
+    if delete.wantsPrevious, contents.liveBytes(in: delete.range, limit: limit) > limit {
+      return result(.refused(.answerTooLong(limit: UInt64(limit))))
     }
-    var singly = mostDeletedSingly
-    let deleted = remove(delete, at: revision, singly: &singly)
+    var tombstoneBudget = maxTombstonesPerEntry
+    let deleted = remove(delete, at: revision, tombstoneBudget: &tombstoneBudget)
     if deleted.count > 0 { contents.revision = revision }
     return result(deleted.outcome)
   }
 }
 
 extension StoreView {
-  func refusal(of put: Put) -> StoreRefusal? {
+  func rejection(of put: Put) -> StoreRejection? {
     if let lease = unknownLease(of: put) { return .leaseNotFound(lease) }
     return admits(put.origin) ? nil : .futureRevision(current: revision)
   }
 
-  /// Whether a key with that past can exist in this store: each of its versions took a revision.
+  /// Whether an imported create revision and version are possible in this store, given that each
+  /// version takes one revision.
   func admits(_ origin: KeyOrigin?) -> Bool {
     guard let origin else { return true }
     return origin.createRevision > Revision(1) && origin.createRevision <= revision

@@ -3,27 +3,28 @@ internal import ClientProtocol
 /// The path through a transaction that its comparisons choose.
 struct TransactionPlan {
   let succeeded: Bool
-  /// The branch that is taken, as it stands in the transaction.
+  /// The steps of the selected branch.
   let steps: [Transaction.Step]
-  /// The plans of the transactions among the steps, in their order.
+  /// The plans of nested transactions, in step order.
   let inner: [TransactionPlan]
-  /// See `TransactionFootprint`; nil also for what stands inside another transaction.
+  /// The step indexes sorted by key if all steps are puts. Nil otherwise, and for nested
+  /// transactions.
   let keyOrder: [Int]?
 
   init(
-    _ transaction: Transaction, on state: StoreView, _ footprint: TransactionFootprint? = nil
+    _ transaction: Transaction, on state: StoreView, _ writeSet: TransactionWriteSet? = nil
   ) {
     succeeded = transaction.compare.allSatisfy { state.holds($0) }
     steps = succeeded ? transaction.success : transaction.failure
-    keyOrder = succeeded ? footprint?.successOrder : footprint?.failureOrder
+    keyOrder = succeeded ? writeSet?.successOrder : writeSet?.failureOrder
     inner = steps.compactMap { step in
       if case .transaction(let inner) = step { TransactionPlan(inner, on: state) } else { nil }
     }
   }
 
-  /// Refuses, before anything is written, what could fail on the way: a range at a revision that
-  /// is not there, previous values that exceed the limit.
-  func check(against state: StoreView) throws(StoreRefusal) {
+  /// Checks everything that could fail before anything is written, such as an unavailable revision
+  /// or previous values that exceed the size limit.
+  func check(against state: StoreView) throws(StoreRejection) {
     var bytes = 0
     try countPrevious(in: state, &bytes)
     guard bytes <= Limits.previousBytes else {
@@ -31,21 +32,21 @@ struct TransactionPlan {
     }
   }
 
-  // Puts and deletes of one transaction never meet on a key, so the state before it tells all
-  // sizes. Once they are too many nothing more is walked for them.
-  private func countPrevious(in state: StoreView, _ bytes: inout Int) throws(StoreRefusal) {
+  // A transaction's puts and deletes never touch the same key, so all sizes can be computed from
+  // the initial state. Counting stops once the limit is exceeded.
+  private func countPrevious(in state: StoreView, _ bytes: inout Int) throws(StoreRejection) {
     var nested = inner.makeIterator()
     for step in steps {
-      let left = Limits.previousBytes - bytes
+      let remaining = Limits.previousBytes - bytes
       switch step {
       case .put(let put):
-        if let refusal = state.refusal(of: put) { throw refusal }
-        if put.wantsPrevious, left >= 0 {
-          bytes += state.liveBytes(in: .key(put.key), limit: left)
+        if let rejection = state.rejection(of: put) { throw rejection }
+        if put.wantsPrevious, remaining >= 0 {
+          bytes += state.liveBytes(in: .key(put.key), limit: remaining)
         }
       case .delete(let delete):
-        if delete.wantsPrevious, left >= 0 {
-          bytes += state.liveBytes(in: delete.range, limit: left)
+        if delete.wantsPrevious, remaining >= 0 {
+          bytes += state.liveBytes(in: delete.range, limit: remaining)
         }
       case .range(let query): try state.checkRevision(query.revision)
       case .transaction: try nested.next()?.countPrevious(in: state, &bytes)

@@ -1,15 +1,15 @@
 package import ClientProtocol
 package import RaftTypes
 
-/// How much a caller that has other duties applies at a time. It counts items, never time, so that
-/// a simulation repeats. One item is about the work of a small put, 2 µs. It has no effect on any
-/// result.
+/// Limits how much apply work a caller does at a time. It counts work items rather than time, to
+/// keep simulation deterministic. One item is about a small put, 2 µs. The budget never affects
+/// results.
 package struct WorkBudget: Sendable {
-  /// What has become of an entry.
+  /// The result of trying to apply an entry within a budget.
   package enum Outcome {
-    /// With the result, if it is a command.
+    /// The entry was applied. Carries the result if it was a command.
     case applied(CommandResult?)
-    /// It alone exceeds the whole budget, and was not applied.
+    /// The entry alone exceeds the whole budget and was not applied.
     case tooLarge
   }
 
@@ -18,7 +18,7 @@ package struct WorkBudget: Sendable {
 
   package init(_ limit: Int) { self.limit = limit }
 
-  package var isSpent: Bool { used >= limit }
+  package var isExhausted: Bool { used >= limit }
 }
 
 extension Store {
@@ -38,7 +38,7 @@ extension Store {
   }
 }
 
-// Upper estimates, which cost no more than a few descents for each operation.
+// Upper bounds on the work of operations, each computed in a few tree descents.
 extension StoreView {
   /// Counting may stop beyond `limit`.
   @inline(never)
@@ -56,9 +56,11 @@ extension StoreView {
       return ended.reduce(0) { $0 + 1 + leases.keyCount(of: $1, limit: limit - $0) }
     case .release(let lock):
       let queue = work(of: lock)
-      guard queue <= limit, let holder = place(of: lock), holder.info.hasLease else { return queue }
+      guard queue <= limit, let holder = lockRecord(of: lock), holder.info.hasLease else {
+        return queue
+      }
       return guardWork + queue + leases.keyCount(of: LeaseID(holder.lease), limit: limit)
-    case .rights: return guardWork + Limits.rightsItems
+    case .rights: return guardWork + Limits.authChangeWork
     }
   }
 
@@ -74,10 +76,10 @@ extension StoreView {
       }
     }
     var sum = max(total(transaction.success), total(transaction.failure))
-    for comparison in transaction.compare where comparison.mayWalk {
-      let tally = comparison.range.withBounds { live.tally(in: $0) }
-      sum += tally.records / Limits.visitsPerItem
-      if case .value = comparison.target { sum += tally.bytes / Limits.bytesPerItem }
+    for comparison in transaction.compare where comparison.mayScan {
+      let stats = comparison.range.withBounds { live.stats(in: $0) }
+      sum += stats.records / Limits.visitsPerItem
+      if case .value = comparison.target { sum += stats.bytes / Limits.bytesPerItem }
     }
     return sum
   }
@@ -87,7 +89,7 @@ extension StoreView {
   private func work(of delete: Delete) -> Int {
     let count = keyCount(delete.range)
     let visitsAll = level == .first || delete.wantsPrevious || leases.implicitCount > 0
-    return visitsAll ? count : min(count, Limits.deletedSingly)
+    return visitsAll ? count : min(count, Limits.tombstoneLimit)
   }
 
   private func work(of query: RangeQuery) -> Int {

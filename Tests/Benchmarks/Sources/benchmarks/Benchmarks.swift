@@ -1,7 +1,7 @@
 import Glibc
 
-/// Measures Quoin's parts: those that are named, or all. Figures are of this machine; compare them
-/// within one run.
+/// Runs the benchmarks named on the command line, or all of them. Results depend on the machine, so
+/// compare them only within one run.
 @main
 struct Benchmarks {
   static var parts: [any Part.Type] {

@@ -1,11 +1,11 @@
 import Glibc
 
-/// Seconds of a clock.
+/// Clock readings in seconds.
 enum Clock {
-  /// Of this process's CPU time: what other processes take does not count.
+  /// This process's CPU time, which excludes time used by other processes.
   static func processor() -> Double { read(CLOCK_PROCESS_CPUTIME_ID) }
 
-  /// Of the world, for what waits for a disk.
+  /// Monotonic elapsed time, for benchmarks that wait for disk I/O.
   static func wall() -> Double { read(CLOCK_MONOTONIC) }
 
   private static func read(_ clock: clockid_t) -> Double {

@@ -3,12 +3,12 @@ import Determinism
 import EntryFormat
 import RaftTypes
 
-/// LZ4 as the log uses it: the body of a record, all entries that share a sync.
+/// Measures LZ4 on log record bodies, each holding all the entries of one sync.
 enum CompressionBenchmark: Part {
   static let name = "lz4"
 
   static func run() throws {
-    var dice = Dice(seed: 4)
+    var dice = SeededRandom(seed: 4)
     let documents = (0..<256).map { _ in Samples.document(&dice) }
     let size = documents.reduce(0) { $0 + $1.count } / documents.count
     for together in [1, 8, 64] {

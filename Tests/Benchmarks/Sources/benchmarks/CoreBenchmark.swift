@@ -1,4 +1,4 @@
-/// Three cores that talk to each other in memory, on disks that take no time.
+/// Measures three Raft nodes with in-memory messaging and zero-latency storage.
 enum CoreBenchmark: Part {
   static let name = "core"
 

@@ -4,12 +4,12 @@ import RaftTypes
 
 @testable import PeerProtocol
 
-/// What leaves one node and arrives at another: frames, and their checksum.
+/// Measures encoding, decoding and checksumming of peer protocol frames.
 enum FrameBenchmark: Part {
   static let name = "frames"
 
   static func run() throws {
-    var dice = Dice(seed: 3)
+    var dice = SeededRandom(seed: 3)
     let operations = 20_000
     let append = frame(
       .append(

@@ -1,12 +1,12 @@
 import Determinism
 import JSONText
 
-/// Bodies of the HTTP interface.
+/// Measures writing and parsing the JSON bodies of the HTTP API.
 enum JSONBenchmark: Part {
   static let name = "json"
 
   static func run() throws {
-    var dice = Dice(seed: 5)
+    var dice = SeededRandom(seed: 5)
     let value = Samples.noise(256, &dice)
     let key = Samples.key(4711)
     let operations = 100_000
@@ -45,7 +45,7 @@ enum JSONBenchmark: Part {
       }, bytes: transaction.count)
   }
 
-  /// Reads every value of a document as what it is.
+  /// Parses every value in a document according to its type.
   private static func scan(_ text: [UInt8]) throws {
     var scanner = JSONScanner(text)
     try value(&scanner)

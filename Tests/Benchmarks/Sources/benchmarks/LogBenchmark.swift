@@ -1,16 +1,16 @@
 import Determinism
 
-/// The log on a real disk, in the current directory, beside the same writes without a log: `pwrite`
-/// and `fdatasync` into a file that is preallocated and written with zeros, as segments are.
+/// Measures the write-ahead log on a real disk, in the current directory. The baseline is plain
+/// `pwrite` and `fdatasync` on a file that is preallocated and zero-filled like a segment.
 enum LogBenchmark: Part {
   static let name = "log"
 
   static func run() throws {
     let bench = try LogDisk()
     defer { bench.remove() }
-    var dice = Dice(seed: 6)
+    var dice = SeededRandom(seed: 6)
     for (what, payload, groups) in [("64 KiB", 64 << 10, 240), ("4 KiB", 3 << 10, 600)] {
-      // 290 bytes are a put of 256; the header of an entry stands before each.
+      // A put of a 256-byte value encodes to 290 bytes, or about 320 with its entry header.
       let count = max(1, payload / 320)
       let bodies = (0..<count).map { _ in Samples.noise(payload / count - 31, &dice) }
       try compare("groups of \(what)", bodies, groups, bench)
@@ -26,7 +26,7 @@ enum LogBenchmark: Part {
     Report.figure("  throughput beside noise", plain.sum / packed.sum, "times")
   }
 
-  /// Rounds of the log and of the bare file take turns: a disk has moods.
+  /// Alternates log and baseline rounds, because disk performance varies over time.
   private static func compare(
     _ what: String, _ bodies: [[UInt8]], _ groups: Int, _ bench: LogDisk
   ) throws {
@@ -57,12 +57,12 @@ enum LogBenchmark: Part {
   private static func micros(_ seconds: Double) -> String { "\(Report.fixed(seconds * 1e6, 0)) µs" }
 }
 
-/// How long the groups of a round took.
+/// Timings of the synced batches in one round, in seconds.
 struct Syncs {
   let sum: Double
-  /// The median group.
+  /// The median time per batch.
   let middle: Double
-  /// Bytes of the file that were written.
+  /// The number of bytes written to disk.
   let written: Int
 
   static func median(_ rounds: [Syncs]) -> Syncs {

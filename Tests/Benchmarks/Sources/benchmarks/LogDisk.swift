@@ -4,7 +4,7 @@ import PosixStorage
 import RaftTypes
 import WriteAheadLog
 
-/// A directory with a log and a bare file, in the current directory.
+/// A scratch directory under the current directory, holding a log and a baseline file.
 final class LogDisk {
   private let root: String
   private let log: WriteAheadLog<PosixFileSystem>
@@ -17,7 +17,9 @@ final class LogDisk {
 
   init() throws {
     var template = Array("benchmark-XXXXXX".utf8CString)
-    guard mkdtemp(&template) != nil else { throw FileFault.notFound(path: "benchmark-XXXXXX") }
+    guard mkdtemp(&template) != nil else {
+      throw FileSystemError.notFound(path: "benchmark-XXXXXX")
+    }
     root = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     files = PosixFileSystem(root: root + "/node")
     try files.makeRoot()
@@ -26,14 +28,14 @@ final class LogDisk {
     try WriteAheadLog.format(files, identity, genesis: nil)
     guard
       case .opened(let log, _) = try WriteAheadLog.open(files, renewal: DiskIncarnation(2))
-    else { throw FileFault.notFound(path: "identity") }
+    else { throw FileSystemError.notFound(path: "identity") }
     self.log = log
     bare = try PosixFileSystem(root: root).create("bare")
     try bare.allocate(Self.size)
     try bare.sync()
   }
 
-  /// What is left behind stands in a directory of its own; nothing in it is of use.
+  /// Deletes the scratch directory. Errors are ignored because its contents are disposable.
   func remove() {
     for folder in ["node/wal", "node/snapshots", "node", ""] {
       let names = (try? PosixFileSystem(root: root).list(folder)) ?? []
@@ -42,9 +44,9 @@ final class LogDisk {
     }
   }
 
-  /// Appends these values again and again, a sync for each time.
+  /// Appends `values` as a batch `groups` times, syncing after each.
   func appendAll(_ values: [[UInt8]], _ groups: Int) throws -> Syncs {
-    // What the spare maker does meanwhile in a node.
+    // Preallocate spare segments, which a real node does in the background.
     while let order = log.orderSpare() {
       try order.carryOut(on: files)
       log.ended(order, isDone: true)
@@ -61,7 +63,7 @@ final class LogDisk {
     return Self.summed(syncs, log.sizeOnDisk - before)
   }
 
-  /// Writes so many bytes again and again, one behind the other, a sync for each time.
+  /// Makes `groups` sequential writes of `count` bytes to the baseline file, syncing after each.
   func writeBare(_ count: Int, _ groups: Int) throws -> Syncs {
     let bytes = [UInt8](repeating: 7, count: count)
     let syncs = try (0..<groups).map { _ in

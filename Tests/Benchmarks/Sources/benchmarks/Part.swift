@@ -1,7 +1,7 @@
-/// One part of Quoin, measured alone.
+/// A benchmark of one component in isolation.
 protocol Part {
-  /// What the command line calls it.
+  /// The name that selects this benchmark on the command line.
   static var name: String { get }
-  /// Measures and reports.
+  /// Runs the benchmark and prints its results.
   static func run() throws
 }

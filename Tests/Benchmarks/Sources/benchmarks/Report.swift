@@ -1,19 +1,19 @@
-/// What is printed: one figure a line, with its unit.
+/// Prints results, one measurement per line with its unit.
 enum Report {
   static func title(_ part: String) { print("\n# \(part)") }
 
-  /// A cost in nanoseconds, and the rate that one core has.
+  /// Prints the time per operation and the resulting single-core rate.
   static func cost(_ what: String, _ nanoseconds: Double) {
     figure(what, nanoseconds, "ns", also: "\(grouped(Int(1e9 / nanoseconds)))/s")
   }
 
-  /// A cost of so many bytes.
+  /// Prints the time to process `bytes` bytes and the resulting throughput.
   static func cost(_ what: String, _ nanoseconds: Double, bytes: Int) {
     figure(
       what, nanoseconds, "ns", also: "\(grouped(Int(Double(bytes) * 1e3 / nanoseconds))) MB/s")
   }
 
-  /// Any other figure.
+  /// Prints a measurement in an arbitrary unit.
   static func figure(_ what: String, _ figure: Double, _ unit: String, also: String = "") {
     let name = what + String(repeating: ".", count: max(3, 58 - what.count))
     let digits = figure >= 100 ? 0 : figure >= 10 ? 1 : 2

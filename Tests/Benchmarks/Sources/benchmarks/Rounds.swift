@@ -1,8 +1,9 @@
-/// Repeated measurements: the median is reported, because one round may have been disturbed.
+/// Repeats a measurement and reports the median, to discard outliers.
 enum Rounds {
   static let count = 7
 
-  /// Nanoseconds of CPU time that one of `operations` takes; one round before the first warms up.
+  /// Returns the median CPU time per operation in nanoseconds, where `body` performs `operations`
+  /// operations.
   static func cost(_ operations: Int, _ body: () throws -> Void) rethrows -> Double {
     try median {
       let start = Clock.processor()
@@ -11,7 +12,7 @@ enum Rounds {
     }
   }
 
-  /// The median of what `round` says, of an odd number of rounds.
+  /// Returns the median result of `count` rounds, after one warm-up round.
   static func median(_ round: () throws -> Double) rethrows -> Double {
     _ = try round()
     var figures: [Double] = []

@@ -3,27 +3,27 @@ import ClientProtocol
 import Determinism
 import RaftTypes
 
-/// Keys, values and documents as clients send them.
+/// Generates realistic keys, values and documents.
 enum Samples {
-  /// 13 bytes.
+  /// Returns a 13-byte key.
   static func key(_ number: UInt64) -> [UInt8] {
     let digits = String(number).utf8
     return Array("key".utf8) + repeatElement(UInt8(ascii: "0"), count: 10 - digits.count) + digits
   }
 
-  /// Letters and digits at random: nothing for a compressor to find.
-  static func noise(_ count: Int, _ dice: inout Dice) -> [UInt8] {
+  /// Returns random alphanumeric bytes, which LZ4 cannot compress.
+  static func noise(_ count: Int, _ dice: inout SeededRandom) -> [UInt8] {
     let letters = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789".utf8)
     return (0..<count).map { _ in letters[Int(dice.below(UInt64(letters.count)))] }
   }
 
-  /// A put as it stands in the log.
+  /// Returns a put command in its log encoding.
   static func put(_ key: [UInt8], _ value: [UInt8]) -> [UInt8] {
     Command(.put(Put(key: key[...], value: value[...]))).encoded()
   }
 
-  /// About 1 KiB: an order with its customer and its lines, different in what differs in life.
-  static func document(_ dice: inout Dice) -> [UInt8] {
+  /// Returns a JSON purchase order of about 1 KiB with realistically varying fields.
+  static func document(_ dice: inout SeededRandom) -> [UInt8] {
     let towns = ["Lisboa", "Porto", "Göteborg", "Kraków", "Lyon", "Gdańsk", "Bergen", "Torino"]
     let wares = ["bolt M8x40", "washer A8", "hinge 60 mm", "lock case", "door closer", "handle"]
     let states = ["open", "paid", "packed", "shipped", "returned"]
@@ -51,7 +51,7 @@ enum Samples {
         + #""currency":"EUR","note":null,"updated_by":"service-\#(number(40))"}"#).utf8)
   }
 
-  /// The entries of one batch.
+  /// Returns `count` consecutive log entries starting at index `first`.
   static func entries(
     _ count: Int, from first: UInt64, term: UInt64 = 1, _ payload: (Int) -> [UInt8]
   ) -> [Entry] {

@@ -5,8 +5,8 @@ import Glibc
 import KeyValueStore
 import RaftTypes
 
-/// What one core does with the store alone: 13-byte keys, 256-byte values, a million keys, all
-/// bytes encoded as they stand in the log. Each figure is of one pass over all keys.
+/// Measures the store on one core with a million 13-byte keys and 256-byte values, using commands
+/// in their log encoding. Each result covers one pass over all keys.
 enum StoreBenchmark: Part {
   static let name = "store"
   static let keyCount = 1_000_000
@@ -17,7 +17,7 @@ enum StoreBenchmark: Part {
     Report.cost(what, (Clock.processor() - start) * 1e9 / Double(max(1, count)))
   }
 
-  /// Bytes of memory that the process holds (proc(5), statm: the second number, in pages).
+  /// Returns the resident set size in bytes, from the second field of statm, in pages (proc(5)).
   private static func resident() -> Int {
     guard let file = fopen("/proc/self/statm", "r") else { return 0 }
     defer { fclose(file) }
@@ -28,11 +28,11 @@ enum StoreBenchmark: Part {
       * Int(sysconf(Int32(_SC_PAGESIZE)))
   }
 
-  /// What every figure below is made of: one load that misses every cache, over as much memory as a
-  /// million records take.
+  /// Reports the latency of a cache miss, which dominates the other results, over a working set the
+  /// size of a million records.
   private static func reportMemory() {
     var next = (0..<45_000_000).map { UInt32($0) }
-    var dice = Dice(seed: 2)
+    var dice = SeededRandom(seed: 2)
     for i in (1..<next.count).reversed() { next.swapAt(i, Int(dice.below(UInt64(i)))) }
     var at = 0
     report("dependent loads of random memory", 3_000_000) {
@@ -96,10 +96,10 @@ enum StoreBenchmark: Part {
   }
 }
 
-/// The store, and what is done to it.
+/// The store under test and its workload generator.
 private struct Bench {
   var store = Store()
-  var dice = Dice(seed: 1)
+  var dice = SeededRandom(seed: 1)
   var index = LogIndex.zero
   let value = [UInt8](repeating: 7, count: 256)
 

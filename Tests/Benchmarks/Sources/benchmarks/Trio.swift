@@ -3,7 +3,7 @@ import Determinism
 import RaftCore
 import RaftTypes
 
-/// The cores, and what is on its way between them.
+/// A three-node in-memory Raft cluster and its undelivered messages.
 struct Trio {
   private var nodes: [RaftNode]
   private var inputs: [[Input]]
@@ -26,8 +26,8 @@ struct Trio {
     nodes = members.map {
       RaftNode(
         id: $0.id, settings: .lan,
-        recovered: Recovered(
-          ballot: Ballot(term: .zero, vote: nil), incarnation: $0.incarnation, snapshot: nil,
+        recovered: RecoveredRaftState(
+          ballot: HardState(term: .zero, vote: nil), incarnation: $0.incarnation, snapshot: nil,
           base: .origin, slots: [.entry(genesis)]), seed: $0.id.number, at: start)
     }
     inputs = nodes.map { _ in [] }
@@ -41,8 +41,8 @@ struct Trio {
     leader = nodes.firstIndex(where: \.isLeader) ?? 0
   }
 
-  /// Proposes so many entries at once and lets everything happen until all nodes know that they are
-  /// committed.
+  /// Proposes `count` entries as one batch and runs the cluster until they are committed and it is
+  /// idle.
   mutating func commit(_ count: Int) {
     let before = committed
     let proposals = (0..<UInt64(count)).map {
@@ -53,7 +53,7 @@ struct Trio {
     precondition(committed - before >= count, "Trio: \(committed - before) of \(count) committed")
   }
 
-  /// Asks for so many read indexes at once.
+  /// Issues `count` ReadIndex requests as one batch.
   mutating func read(_ count: Int) {
     let before = ready
     inputs[leader].append(.read((0..<UInt64(count)).map { $0 }))

@@ -16,7 +16,7 @@ var now = Instant(nanoseconds: 0)
 var nodes = members.map { member in
   RaftNode(
     id: member.id, settings: .lan,
-    recovered: Recovered(
+    recovered: RecoveredRaftState(
       ballot: .blank, incarnation: member.incarnation, snapshot: nil, base: .origin,
       slots: [.entry(genesis)]),
     seed: member.id.number, at: now)

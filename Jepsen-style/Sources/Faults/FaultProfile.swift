@@ -1,0 +1,40 @@
+/// The families of faults that a run may inject. Each seed enables a random subset at random
+/// intensities (swarm testing), because enabling everything at once hides some bugs.
+public enum FaultProfile: String, CaseIterable, Sendable {
+  /// No faults. Used for measurements, and to verify that the simulator reports no false
+  /// violations.
+  case calm
+  /// Message loss, delays, partitions and connection resets.
+  case network
+  /// Crashes with torn writes, stalls, full disks, failed or ineffective syncs, and corruption.
+  case disks
+  /// Crashes, pauses, clock drift and clock jumps.
+  case machines
+  /// Membership changes, combined with crashes and partitions.
+  case members
+  /// All kinds of fault.
+  case swarm
+
+  var hasNetworkFaults: Bool { self == .network || self == .members || self == .swarm }
+  var hasDiskFaults: Bool { self == .disks || self == .swarm }
+  var hasCrashes: Bool { self != .calm && self != .network }
+  var hasClockFaults: Bool { self == .machines || self == .swarm }
+  var hasMembershipChanges: Bool { self == .members || self == .swarm }
+
+  /// Whether a class of faults belongs to this profile.
+  func includes(_ fault: FaultClass) -> Bool {
+    switch fault {
+    case .loss, .copy, .reordering, .clog, .swizzle, .cut, .oneWayCut, .coup, .heal, .reset:
+      hasNetworkFaults
+    case .kill, .powerLoss, .guardLoss, .pause, .restart, .lostWrite, .tornWrite: hasCrashes
+    case .bitRot, .misdirectedWrite, .staleBlock, .readError, .writeError, .syncError, .stall,
+      .lyingSync, .fullDisk, .reformat:
+      hasDiskFaults
+    case .wallJump, .drift: hasClockFaults
+    case .membership: hasMembershipChanges
+    case .oldCopy: hasDiskFaults
+    case .shortMemory: hasCrashes
+    case .lostReply, .retry, .transfer, .snapshot: self != .calm
+    }
+  }
+}

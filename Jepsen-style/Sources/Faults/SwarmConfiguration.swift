@@ -1,0 +1,202 @@
+public import Determinism
+
+/// The randomized parameters of one simulation run (swarm testing), derived from its seed. The
+/// ranges follow the fault model:
+///
+/// - Nodes: 1-7 voters, and 0-2 spares that join and leave.
+/// - One-way delay: at least 0-30 ms, plus a mean of 1-100 ms; ten times that for 1 % of messages.
+/// - Messages: 0-30 % lost, 0-50 % duplicated, optionally reordered, held for up to 5 s.
+/// - Reconnection: after up to 100 ms or 1 s.
+/// - Partitions: any `PartitionShape`, one-way or two-way. The `coup` fault heals the network, then
+///   isolates the leader in a minority.
+/// - Power loss: 80-100 % of unsynced writes are lost or torn, between or within sectors.
+/// - Corruption (bit flips, misdirected writes, stale or unreadable sectors): 0-10 % of sectors at
+///   a time, always leaving one intact copy.
+/// - Write and sync errors: the next operation fails once.
+/// - Disk stalls: up to 2 s. Ineffective syncs, full disks, memory exhaustion and pauses: up to 3
+///   s.
+/// - Snapshot I/O: up to 100 times slower than the log, per machine.
+/// - Clocks: wall clock jumps of ± 262 s, boot clock drift of up to 5 %.
+/// - Wiped disks: up to 30 % of restarts.
+/// - Old data directories: restored on one node, while all others have its data.
+/// - Lease reads: on no, some or all nodes, if clock drift is within bounds.
+/// - Large requests: in one seed of eight, 100 puts or 400 keys per command.
+/// - Feature level: usually the newest, otherwise the first, possibly raised during the run.
+/// - Witness: none, or one of three or more voters.
+/// - Service addresses: 0, 2 or 6, optionally with a group, a managed unit and a failing hook.
+/// - Users: none, or several with constantly changing permissions.
+/// - Clients: 4-16, with retries, timeouts, unknown outcomes and sessions.
+public struct SwarmConfiguration: Hashable, Sendable {
+  public var nodes: Int
+  /// The number of extra machines with empty disks, available to join the cluster.
+  public var spares: Int
+  /// Heartbeat, and the bounds of the election timeout.
+  public var heartbeat: TimeSpan
+  public var electionLeast: TimeSpan
+  public var electionMost: TimeSpan
+
+  // The network.
+  public var delayLeast: TimeSpan
+  public var delayMean: TimeSpan
+  /// Raft messages lost per thousand. Forwarded calls use streams, where loss appears as a broken
+  /// connection.
+  public var lossPerMille: UInt64
+  public var copyPerMille: UInt64
+  public var reorders: Bool
+  /// The maximum delay before reconnecting.
+  public var redialMost: TimeSpan
+
+  // The disks.
+  public var syncMean: TimeSpan
+  /// How much slower snapshots are written and read, on each machine.
+  public var snapshotFactors: [UInt64]
+  public var segmentBytes: Int
+  public var reserveBytes: Int
+  /// The percentage of unsynced writes that a power loss drops or tears.
+  public var tearPercent: UInt64
+  /// Whether a torn sector may hold both old and new bytes.
+  public var tearsSectors: Bool
+  /// Sectors per thousand that one corruption fault damages.
+  public var decayPerMille: UInt64
+  /// The percentage of restarts that begin with an empty disk.
+  public var reformatPercent: UInt64
+
+  /// The duration of one event-loop iteration. Inputs that arrive meanwhile are batched into the
+  /// next.
+  public var turnEvery: TimeSpan
+
+  // Per-node limits, small enough for a run to reach them.
+  public var appendBytes: Int
+  public var appendsInFlight: Int
+  public var tailBytes: Int
+  public var markEntries: UInt64
+  public var chunkBytes: Int
+
+  /// Whether the VIP is on a network interface and managed by vipguard. If false, it is a loopback
+  /// socket.
+  public var hasGuards: Bool
+
+  /// Parts per million by which boot clocks may run fast or slow.
+  public var driftMost: UInt64
+
+  /// Which nodes offer lease reads.
+  public var leaseReads: LeaseReadMode
+
+  // The clients.
+  public var clients: Int
+  public var operationsPerSecond: UInt64
+  public var keys: UInt64
+  public var clientTimeout: TimeSpan
+  public var sessionsPerMille: UInt64
+
+  /// How long faults are injected.
+  public var safety: TimeSpan
+  /// The mean interval between faults, or nil if none are injected.
+  public var faultEvery: TimeSpan?
+  /// The classes of faults this seed uses, with their weights.
+  public var weights: FaultWeights
+  /// Whether the leader at the end of fault injection must bring all followers up to date without
+  /// another election.
+  public var keepsLeader: Bool
+  /// The number of keys that large requests cover, or 0 for no large requests.
+  public var manyKeys: UInt64
+  /// The number of watch clients.
+  public var watchers: Int
+  /// The cluster's feature level during the run.
+  public var levels: FeatureLevelScenario
+  /// The number of service addresses. They require guards and the newest feature level.
+  public var services: Int
+  /// Whether authentication is enabled, with permissions that change throughout the run.
+  public var hasUsers: Bool
+  /// Whether the first service address has a group and a managed unit, and the second a hook.
+  public var hasServiceOptions = false
+  /// The node index of the witness: a voter that holds no address and transfers leadership away.
+  public var witness: Int?
+
+  public init(_ profile: FaultProfile, nodes: Int, _ random: inout SeededRandom) {
+    self.nodes = nodes
+    spares = profile.hasMembershipChanges ? [0, 1, 2].pick(&random) : 0
+    let (interval, minTimeout, maxTimeout) =
+      [(50, 300, 600), (50, 300, 600), (10, 80, 160), (100, 500, 1000)].pick(&random)
+      as (UInt64, UInt64, UInt64)
+    heartbeat = .milliseconds(interval)
+    electionLeast = .milliseconds(minTimeout)
+    electionMost = .milliseconds(maxTimeout)
+    let isNetworkBad = profile.hasNetworkFaults && random.chance(3, in: 4)
+    delayLeast = isNetworkBad ? .milliseconds([0, 1, 5, 30].pick(&random)) : .microseconds(100)
+    delayMean = isNetworkBad ? .milliseconds([1, 5, 30, 100].pick(&random)) : .microseconds(200)
+    lossPerMille = isNetworkBad ? [0, 0, 10, 50, 300].pick(&random) : 0
+    copyPerMille = isNetworkBad ? [0, 0, 50, 500].pick(&random) : 0
+    reorders = isNetworkBad && random.chance(2, in: 3)
+    redialMost = .milliseconds(isNetworkBad ? [100, 1000].pick(&random) : 100)
+    syncMean = .microseconds([200, 1000, 5000, 20_000].pick(&random))
+    let slowest = [1, 5, 100].pick(&random) as UInt64
+    snapshotFactors = (0..<nodes + spares).map { _ in random.chance(1, in: 2) ? 1 : slowest }
+    segmentBytes = [16 << 10, 32 << 10, 128 << 10].pick(&random)
+    reserveBytes = [0, 64 << 10].pick(&random)
+    tearPercent = [80, 90, 100].pick(&random)
+    tearsSectors = random.chance(2, in: 3)
+    decayPerMille = [0, 1, 10, 100].pick(&random)
+    reformatPercent = profile.includes(.reformat) ? [0, 0, 10, 30].pick(&random) : 0
+    turnEvery = .microseconds([0, 50, 200, 1000].pick(&random))
+    appendBytes = [100, 1000, 1 << 20].pick(&random)
+    appendsInFlight = [1, 4, 64].pick(&random)
+    tailBytes = [0, 1000, 16 << 10].pick(&random)
+    markEntries = [8, 20, 100, 400, 100_000].pick(&random)
+    chunkBytes = [700, 4096, 256 << 10].pick(&random)
+    driftMost = profile.hasClockFaults ? [0, 0, 9900, 50_000].pick(&random) : 0
+    hasGuards = random.chance(3, in: 4)
+    clients = Int([4, 8, 16].pick(&random) as UInt64)
+    operationsPerSecond = 100
+    keys = [1, 3, 8].pick(&random)
+    clientTimeout = .milliseconds([300, 1000, 3000].pick(&random))
+    sessionsPerMille = [0, 300, 1000].pick(&random)
+    safety = .seconds([5, 10, 20].pick(&random))
+    faultEvery = profile == .calm ? nil : .milliseconds([100, 400, 1500].pick(&random))
+    weights = FaultWeights(profile, &random)
+    // Use a copy of the generator, so that these options do not change what existing seeds do
+    // otherwise.
+    var copy = random
+    var separateRandom = copy.split()
+    leaseReads =
+      driftMost > Self.driftBound ? .none : [.none, .none, .all, .some].pick(&separateRandom)
+    weights.drawSeparateWeights(profile, &separateRandom)
+    keepsLeader = profile != .calm && separateRandom.chance(1, in: 3)
+    manyKeys = separateRandom.chance(1, in: 8) ? 400 : 0
+    watchers = Int([0, 2, 4].pick(&separateRandom) as UInt64)
+    levels = [.newest, .newest, .newest, .newest, .newest, .first, .raised, .raised].pick(
+      &separateRandom)
+    let addressCount = [0, 0, 2, 6].pick(&separateRandom) as UInt64
+    // Service addresses involve guard crashes and node drains, so the calm profile has none.
+    services = hasGuards && levels == .newest && profile != .calm ? Int(addressCount) : 0
+    hasUsers = levels == .newest && profile != .calm && separateRandom.chance(1, in: 4)
+    drawRoles(profile, &separateRandom)
+  }
+
+  private mutating func drawRoles(_ profile: FaultProfile, _ random: inout SeededRandom) {
+    hasServiceOptions = services > 0 && random.chance(1, in: 2)
+    // A witness that wins the first election causes a second one, so the calm profile has none.
+    if nodes >= 3, levels == .newest, profile != .calm, random.chance(1, in: 4) {
+      witness = Int(random.below(UInt64(nodes)))
+    }
+  }
+
+  /// The maximum clock drift under which leases are safe, in parts per million (1 %).
+  static let driftBound: UInt64 = 10_000
+}
+
+/// Which simulated nodes serve lease reads. With `some`, it is chosen at random at each process
+/// start.
+public enum LeaseReadMode: Hashable, Sendable {
+  case none, all, some
+}
+
+/// The feature level that a simulated cluster starts at, and whether it is upgraded.
+public enum FeatureLevelScenario: Hashable, Sendable {
+  /// The cluster starts at the newest feature level.
+  case newest
+  /// The cluster is created by the first release and never upgraded.
+  case first
+  /// The cluster is created by the first release and upgraded under load.
+  case raised
+}

@@ -1,0 +1,46 @@
+internal import ClientProtocol
+internal import Glibc
+internal import KeyValueClient
+
+/// Tests conflict detection under full CPU load by adding a service address that another host uses.
+/// The cluster must not claim the address until that host releases it, and must claim it
+/// afterwards.
+package struct AddressConflictScenario {
+  package static let watchedAddressCount = 1
+
+  private let lab: AddressLab
+  private let address = AddressLab.addresses(1)[0]
+
+  package init(_ lab: AddressLab) { self.lab = lab }
+
+  package func run(for duration: Duration) async throws {
+    try lab.setAddress("add", address, in: LabTopology.observer)
+    let owner = try await lab.holders(of: [address])[address]
+    let load = try (0..<2 * sysconf(Int32(_SC_NPROCESSORS_ONLN))).map { _ in
+      try ChildProcess(
+        ["sh", "-c", "while :; do :; done"], log: "/dev/null", group: lab.reaper.group)
+    }
+    let (startTime, end) = (BootClock.now, ContinuousClock.now + duration)
+    try await lab.client.defineServiceAddress(members: [
+      "address": "\"\(address)\"", "name": "\"taken\"",
+    ])
+    while ContinuousClock.now < end {
+      try await Task.sleep(for: .milliseconds(250))
+      try lab.requireSingleHolders()
+    }
+    for process in load { process.terminate() }
+    try lab.require(
+      "its owner has answered every ping",
+      lab.observer.holder(of: address) == owner
+        && lab.observer.history(of: address).downtime(since: startTime) == 0)
+    try lab.kvctl("address ls")
+    let entry = try await lab.client.serviceAddresses().addresses.first
+    try lab.require("it was never assigned", entry?.holder == nil && entry?.history.isEmpty == true)
+    lab.emit("ok: \(address) was never assigned, and its owner answered every ping")
+    try lab.setAddress("delete", address, in: LabTopology.observer)
+    try await lab.wait("the cluster takes the free address", within: .seconds(180)) {
+      ![nil, owner].contains(lab.observer.holder(of: address))
+    }
+    lab.emit("ok: the cluster has taken it since its owner gave it up")
+  }
+}

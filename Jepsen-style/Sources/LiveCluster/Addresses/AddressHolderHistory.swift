@@ -1,0 +1,41 @@
+/// Records which host replied to each of the observer's pings for one address.
+struct AddressHolderHistory: Sendable {
+  /// One host has answered every ping from `first` to `last`, in nanoseconds of `BootClock`.
+  private struct ReplyInterval {
+    let host: Int
+    let first: UInt64
+    var last: UInt64
+    var sweep: UInt64
+  }
+
+  private var intervals: [ReplyInterval] = []
+  /// Two hosts that answered the same ping.
+  private(set) var conflictingHosts: [Int] = []
+
+  mutating func recordReply(by host: Int, sweep: UInt64, sent: UInt64) {
+    if let last = intervals.last, sweep <= last.sweep {
+      let other = intervals.last { $0.host != host && ($0.first...$0.last).contains(sent) }
+      if let other { conflictingHosts = [other.host, host] }
+    } else if let last = intervals.last, last.host == host, last.sweep + 1 == sweep {
+      intervals[intervals.count - 1] = ReplyInterval(
+        host: host, first: last.first, last: sent, sweep: sweep)
+    } else {
+      intervals.append(ReplyInterval(host: host, first: sent, last: sent, sweep: sweep))
+    }
+  }
+
+  /// Returns the host that replied in one of the last three ping sweeps, if any.
+  func holder(at sweep: UInt64) -> Int? {
+    intervals.last.flatMap { $0.sweep + 2 >= sweep ? $0.host : nil }
+  }
+
+  /// The time since which the latest holder has replied to every ping.
+  var heldSince: UInt64 { intervals.last?.first ?? 0 }
+
+  /// Returns the total time without replies after `since`, measured from reply to reply, in
+  /// nanoseconds.
+  func downtime(since: UInt64) -> UInt64 {
+    zip(intervals, intervals.dropFirst()).filter { $1.first > since }
+      .reduce(0) { $0 + $1.1.first - $1.0.last }
+  }
+}

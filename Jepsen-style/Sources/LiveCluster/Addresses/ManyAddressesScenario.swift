@@ -1,0 +1,64 @@
+internal import KeyValueClient
+
+/// Kills a follower of a five-node cluster with 100 service addresses. Its addresses must fail over
+/// in time, without interrupting other addresses or causing an election.
+package struct ManyAddressesScenario {
+  package static let watchedAddressCount = 100
+  private static let limitMilliseconds: UInt64 = 500
+
+  private let lab: AddressLab
+  private let addresses = AddressLab.addresses(watchedAddressCount)
+
+  package init(_ lab: AddressLab) { self.lab = lab }
+
+  package func run(rounds: Int) async throws {
+    for address in addresses {
+      try await lab.client.defineServiceAddress(members: [
+        "address": "\"\(address)\"", "name": "\"web\"",
+      ])
+    }
+    try await lab.settle()
+    let firstTerm = try await lab.leadership().term
+    var (gaps, paused) = ([UInt64](), 0)
+    for number in 0..<rounds {
+      let round = try await runRound(number)
+      gaps.append(round.gap)
+      paused += round.paused
+    }
+    let (all, elections) = (SampleDistribution(gaps), try await lab.leadership().term - firstTerm)
+    lab.emit("median \(all.quantile(0.5)) ms, at most \(all.max) ms, \(elections) elections")
+    try lab.require(
+      "all are back within \(Self.limitMilliseconds) ms", all.max <= Self.limitMilliseconds)
+    try lab.require("no election", elections == 0)
+    try lab.require("the addresses of other nodes answer all the time", paused == 0)
+  }
+
+  private func runRound(_ number: Int) async throws -> (gap: UInt64, paused: Int) {
+    try await lab.spread(addresses)
+    let (before, leader) = (try await lab.holders(of: addresses), try await lab.leadership().leader)
+    let followers = lab.lab.plan.hosts.filter { $0 != leader }
+    let victim = followers[number % followers.count]
+    let moved = addresses.filter { before[$0] == victim }
+    let startTime = BootClock.now
+    var gap: UInt64 = 0
+    try await lab.withFaults([(victim, .killed)]) { _ in
+      try await lab.holders(of: addresses, except: [victim])
+      gap =
+        (moved.reduce(startTime) { max($0, lab.observer.history(of: $1).heldSince) } - startTime)
+        / 1_000_000
+      for address in moved {
+        try lab.require("a client reaches \(address)", await lab.server(address) != nil)
+      }
+      // A renewal delayed by the failover would cause an outage within one sublease.
+      try await Task.sleep(for: lab.lab.plan.sublease)
+    }
+    try await lab.settle()
+    let paused = addresses.count {
+      before[$0] != victim && lab.observer.history(of: $0).downtime(since: startTime) > 0
+    }
+    lab.emit(
+      "node \(victim) is killed: its \(moved.count) addresses are back after \(gap) ms; "
+        + "\(paused) others paused")
+    return (gap, paused)
+  }
+}

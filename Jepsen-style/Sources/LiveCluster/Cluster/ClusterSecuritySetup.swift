@@ -1,0 +1,66 @@
+internal import Certificates
+internal import ClientProtocol
+internal import FoundationEssentials
+internal import Glibc
+internal import KeyValueClient
+internal import RaftTypes
+
+/// The CA and the users of a cluster with TLS and authentication.
+struct ClusterSecuritySetup: Sendable {
+  static let root = ClientCredentials.password(user: "root", password: rootPassword)
+  /// The workloads run as this user, which can access only their keys.
+  static let user = (name: "app", password: "app-password")
+  private static let rootPassword = "root-password"
+  private static let prefixes = [
+    "a/", "c/", "e/", "n/", "r/", "s/", "t/", "w/", "etcd/", "lock of ",
+  ]
+
+  let caFile: String
+  let encryption: ClientEncryption
+
+  /// - Parameter hosts: the addresses at which any node may be reached.
+  init(
+    _ nodes: [(id: NodeID, data: String)], hosts: [String], encryptsPeers: Bool,
+    in directory: String
+  ) throws(HarnessError) {
+    let modes = TLSModes(clients: .on, members: encryptsPeers ? .on : .off)
+    let caPEM = try Self.issueCertificates(to: nodes, hosts: hosts, modes)
+    caFile = directory + "/authority.pem"
+    try TextFile.write(caPEM, to: caFile)
+    encryption = ClientEncryption(authority: caPEM)
+  }
+
+  /// Gives every node a certificate of a new CA, and returns the CA's certificate.
+  static func issueCertificates(
+    to nodes: [(id: NodeID, data: String)], hosts: [String], _ modes: TLSModes
+  ) throws(HarnessError) -> String {
+    var caPEM = ""
+    do {
+      let (now, ca) = (Date(), try CertificateAuthority(at: Date()))
+      for (id, data) in nodes {
+        let certificates = CertificateDirectory(in: data)
+        try certificates.write(ca, for: .node(id.number, since: 0), hosts: hosts, at: now)
+        try certificates.setDesiredModes(modes)
+        // Valid for ten years, because the `date` nemesis moves clocks past the normal expiry.
+        let identity = try ca.issue(
+          to: .node(id.number, since: 0), hosts: hosts, at: now, validity: 3650 * 86_400)
+        try TextFile.write(try identity.chainText, to: certificates.path + "/node.pem")
+        try TextFile.write(identity.keyText, to: certificates.path + "/node.key")
+        caPEM = TextFile.read(certificates.caFile)
+      }
+    } catch {
+      throw HarnessError("cannot issue certificates: \(error)")
+    }
+    return caPEM
+  }
+
+  /// Creates the users, and enables authentication.
+  func enable(with client: KeyValueClient) async throws(ClientError) {
+    try await client.addRole(Self.user.name)
+    for prefix in Self.prefixes {
+      try await client.grantPermission(.readAndWrite, on: .prefix(prefix), toRole: Self.user.name)
+    }
+    try await client.addUser(Self.user.name, password: Self.user.password, roles: [Self.user.name])
+    try await client.enableAuthentication(rootPassword: Self.rootPassword)
+  }
+}

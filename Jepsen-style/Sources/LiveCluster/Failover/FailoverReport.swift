@@ -1,0 +1,70 @@
+/// The results of all failover rounds.
+package struct FailoverReport: Sendable {
+  package var rounds: [FailoverRound] = []
+  /// The times at which the observer detected two VIP holders.
+  package var overlaps: [UInt64] = []
+  /// Failures other than timing: leftover network state, a lost host address, nodes that did not
+  /// converge, or an observer that captured nothing.
+  package var problems: [String] = []
+
+  package init() {}
+
+  /// Whether no guarantee was violated, every fault took effect and no client was left hanging.
+  /// `slowKinds` checks the timing.
+  package var isSafe: Bool {
+    overlaps.isEmpty && problems.isEmpty
+      && rounds.allSatisfy { $0.evidence != nil && $0.disconnects?.stillConnected ?? 0 == 0 }
+  }
+
+  /// Returns the fault kinds whose downtime exceeded the limits.
+  package func slowKinds(_ profile: String) -> [FailoverKind] {
+    FailoverKind.allCases.filter { kind in
+      let gaps = SampleDistribution(rounds.filter { $0.kind == kind }.map(\.gap))
+      guard let bound = kind.bound(profile) else { return false }
+      return gaps.quantile(0.5) > bound.median * 1_000_000
+        || gaps.quantile(0.99) > bound.high * 1_000_000
+    }
+  }
+
+  /// Formats a table with a row for each fault kind that ran.
+  package func table(_ profile: String) -> [String] {
+    var lines = ["kind        rounds  void  median ms  p99 ms  max ms  promised    two holders"]
+    for kind in FailoverKind.allCases {
+      let kindRounds = rounds.filter { $0.kind == kind }
+      guard !kindRounds.isEmpty else { continue }
+      let valid = kindRounds.filter { $0.evidence != nil }
+      let gaps = SampleDistribution(valid.map(\.gap))
+      let bound = kind.bound(profile).map { "\($0.median)/\($0.high)" } ?? "-"
+      let overlapCount = overlaps.count { time in
+        kindRounds.contains { $0.begin <= time && time <= $0.end }
+      }
+      lines.append(
+        Self.left(kind.rawValue, 10) + Self.right("\(valid.count)", 8)
+          + Self.right("\(kindRounds.count - valid.count)", 6)
+          + Self.right(FailoverRound.milliseconds(gaps.quantile(0.5)), 11)
+          + Self.right(FailoverRound.milliseconds(gaps.quantile(0.99)), 8)
+          + Self.right(FailoverRound.milliseconds(gaps.max), 8) + "  "
+          + Self.left(bound, 10) + Self.right("\(overlapCount)", 13))
+    }
+    for kind in FailoverKind.allCases {
+      var disconnects = ClientDisconnectDelays()
+      for round in rounds where round.kind == kind {
+        disconnects += round.disconnects ?? ClientDisconnectDelays()
+      }
+      if !disconnects.line.isEmpty {
+        lines.append("\(kind.rawValue): \(disconnects.line) (median / p99 / max)")
+      }
+    }
+    lines.append("two holders, all in all: \(overlaps.count)")
+    lines += problems.isEmpty ? ["nothing left behind, nothing lost"] : problems
+    return lines
+  }
+
+  private static func left(_ text: String, _ width: Int) -> String {
+    text + String(repeating: " ", count: max(0, width - text.utf8.count))
+  }
+
+  private static func right(_ text: String, _ width: Int) -> String {
+    String(repeating: " ", count: max(0, width - text.utf8.count)) + text
+  }
+}

@@ -1,0 +1,41 @@
+/// A `faultlab clients` child process that keeps connections open during a failover round.
+final class LongLivedClientsProcess {
+  /// The number of writing clients, in addition to the requested idle ones.
+  static let writing = 10
+
+  private let process: ChildProcess
+  private let output: String
+  private let count: Int
+
+  /// Returns once all clients are connected and the VIP holder has sent its connection list to its
+  /// peers.
+  init(
+    idle: Int, to endpoint: String, output: String, reaper: ProcessGroupReaper
+  ) async throws(HarnessError) {
+    guard let program = ExecutablePaths.ownPath else { throw HarnessError("/proc is not mounted") }
+    self.output = output
+    count = idle + Self.writing
+    try TextFile.write("", to: output)
+    process = try ChildProcess(
+      [program, "clients", endpoint, "--idle", "\(idle)", "--writing", "\(Self.writing)"],
+      log: output, group: reaper.group)
+    for _ in 0..<1000 where !TextFile.read(output).contains("connected\n") {
+      try? await Task.sleep(for: .milliseconds(10))
+    }
+    guard process.exitStatus() == nil else {
+      throw HarnessError("the clients ended: \(TextFile.read(output).suffix(300))")
+    }
+    // Wait for several updates: the holder sends its connection list once per heartbeat interval.
+    try? await Task.sleep(for: .milliseconds(300))
+  }
+
+  /// Waits up to two seconds for the remaining clients to be disconnected.
+  func disconnects(moved: UInt64) async -> ClientDisconnectDelays {
+    _ = await process.exitStatus(within: .seconds(2))
+    process.terminate()
+    let records = TextFile.read(output).split(separator: "\n").compactMap {
+      ClientDisconnect(line: $0)
+    }
+    return ClientDisconnectDelays(records, of: count, moved: moved)
+  }
+}

@@ -1,0 +1,30 @@
+package import Glibc
+
+/// Kills all processes of a run when the harness exits, even by SIGKILL.
+///
+/// A shell blocks reading a pipe from the harness. When the pipe closes, the shell kills its
+/// process group, which contains all nodes.
+package final class ProcessGroupReaper: Sendable {
+  private let shell: ChildProcess
+  private let pipeEnd: Int32
+
+  package init(log: String) throws(HarnessError) {
+    var ends: [Int32] = [0, 0]
+    // No child may inherit the write end, or the shell would never see EOF.
+    let didCreate = ProcessSpawnLock.withLock {
+      guard pipe(&ends) == 0 else { return false }
+      for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+      return true
+    }
+    guard didCreate else { throw TextFile.failure("pipe", "for the janitor") }
+    defer { close(ends[0]) }
+    shell = try ChildProcess(
+      ["/bin/sh", "-c", "read line; kill -9 0"], log: log, input: ends[0])
+    pipeEnd = ends[1]
+  }
+
+  deinit { close(pipeEnd) }
+
+  /// The process group that nodes join.
+  package var group: pid_t { shell.pid }
+}

@@ -1,0 +1,92 @@
+internal import ClientProtocol
+internal import Faults
+internal import Glibc
+internal import KeyValueClient
+internal import RaftTypes
+internal import Synchronization
+
+/// Checks that status reports are accurate: a ready node has applied the committed entries, and the
+/// cluster survives as many failures as it reports.
+final class StatusAccuracyChecker: Sendable {
+  private let nodes: ClusterProcesses
+  private let client: KeyValueClient
+  private let recordedViolations = Mutex<[String]>([])
+  private static let violationCapacity = 8
+
+  init(_ nodes: ClusterProcesses, _ client: KeyValueClient) {
+    self.nodes = nodes
+    self.client = client
+  }
+
+  var violations: [String] { recordedViolations.withLock { $0 } }
+
+  private func recordViolation(_ message: String) {
+    recordedViolations.withLock { if $0.count < Self.violationCapacity { $0.append(message) } }
+  }
+
+  /// Polls the readiness of all nodes until the run ends.
+  func monitorReadiness(until isOver: @Sendable () -> Bool) async {
+    let stopwatch = Stopwatch()
+    var commits: [(index: LogIndex, seenAt: UInt64)] = []
+    while !isOver() {
+      for id in nodes.ids {
+        let process = await ClusterHealthCheck(nodes, client).status(id)?.pid
+        // Skip older releases, which may report readiness too early.
+        guard !nodes.runsOtherVersion(id) else { continue }
+        let isReady = await nodes.get("/readyz", of: id)?.status == 200
+        // Read the status after /readyz: within one process, the applied index never decreases.
+        guard let status = await ClusterHealthCheck(nodes, client).status(id) else { continue }
+        let known = commits.last { $0.seenAt + Limits.readyLag < stopwatch.now }?.index ?? .zero
+        if isReady, status.pid == process, status.appliedIndex < known {
+          recordViolation(
+            "\(id) called itself ready with \(status.appliedIndex.number) entries applied; 2 s "
+              + "before \(known.number) were committed")
+        }
+        if status.commitIndex > commits.last?.index ?? .zero {
+          commits.append((status.commitIndex, stopwatch.now))
+        }
+      }
+      commits.removeFirst(max(0, commits.count - 1000))
+      try? await Task.sleep(for: .milliseconds(250))
+    }
+  }
+
+  /// The first status in which a voter may fail, or else the last one. A status does not count a
+  /// voter whose report is late, so a single one proves nothing on a busy machine.
+  private func statusWithFaultTolerance() async -> ClusterStatus? {
+    let stopwatch = Stopwatch()
+    while true {
+      let status = try? await client.status()
+      if status?.canLose ?? 0 > 0 || stopwatch.now > Limits.readyLag { return status }
+      try? await Task.sleep(for: .milliseconds(100))
+    }
+  }
+
+  /// Kills as many voters of a healthy cluster as its status reports it can lose, and checks that a
+  /// write still succeeds.
+  /// - Returns: The violations found.
+  func verifyFaultTolerance() async throws(HarnessError) -> [String] {
+    guard let status = await statusWithFaultTolerance() else { return ["nobody tells the status"] }
+    let voters = status.nodes.filter { $0.reachable && $0.standing == .voter }.map(\.id)
+    let lost = Array(voters.shuffled().prefix(status.canLose))
+    guard !lost.isEmpty else {
+      let nodes = status.nodes.map { "\($0.id) \($0.role) at \($0.lastIndex.number) \($0.remarks)" }
+      return ["the status says that no node may fail any more: " + nodes.joined(separator: ", ")]
+    }
+    for id in lost { _ = nodes.kill(id) }
+    let longTimeoutClient = nodes.client(
+      deadline: .seconds(10),
+      replyTimeout: .seconds(1))
+    defer { longTimeoutClient.close() }
+    var problem: String?
+    do throws(ClientError) {
+      try await longTimeoutClient.put(Array("reserve".utf8)[...], [1], ifUnknown: .sendAgain)
+    } catch {
+      problem =
+        "the status said that \(status.canLose) more may fail; without \(lost.formatted) no write was "
+        + "accepted within 10 s: \(error.message)"
+    }
+    for id in lost { try nodes.start(id) }
+    return problem.map { [$0] } ?? []
+  }
+}

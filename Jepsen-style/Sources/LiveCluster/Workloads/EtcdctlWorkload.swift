@@ -1,0 +1,132 @@
+internal import ClientProtocol
+internal import Determinism
+internal import Faults
+internal import Glibc
+internal import Histories
+internal import KeyValueClient
+internal import Properties
+internal import RaftTypes
+
+/// Runs beside every workload: etcd's own `etcdctl` and a client of `/v1` read, write and
+/// compare-and-set the same keys, and their joint history must be linearizable.
+struct EtcdctlWorkload: Sendable {
+  let recording: SharedHistoryRecorder
+  private let nodes: ClusterProcesses
+  private let directory: String
+  private let keySet = RotatingKeySet("etcd", width: 2, lifetime: 500)
+  private let etcdctl: WorkloadClient
+  private let native: WorkloadClient
+
+  /// The reason why etcdctl cannot be used, or nil if it is installed.
+  static var unavailableReason: String? {
+    ExternalCommand.exists("etcdctl") ? nil : "etcdctl is not installed (Debian: etcd-client)"
+  }
+
+  init(_ nodes: ClusterProcesses, in directory: String, _ stopwatch: Stopwatch) {
+    (self.nodes, self.directory, recording) = (nodes, directory, SharedHistoryRecorder(stopwatch))
+    let store = nodes.client(asRoot: false, deadline: .seconds(2), replyTimeout: .seconds(1))
+    etcdctl = WorkloadClient(process: .client(0), store: store, recording: recording)
+    native = WorkloadClient(process: .client(1), store: store, recording: recording)
+  }
+
+  /// Runs both clients until the recording ends.
+  func run(_ random: SeededRandom) async {
+    var random = random
+    let nativeRandom = random.split()
+    async let nativeTask: Void = runNative(nativeRandom)
+    var seen: [String: String] = [:]
+    while !recording.isFinished {
+      await performOperation(at: nodes.ids.pick(&random), &seen, &random)
+      // Keep the rate low, because each request spawns a process.
+      try? await Task.sleep(for: .milliseconds(100 + random.below(200)))
+    }
+    await nativeTask
+  }
+
+  /// Returns the violations found in the history.
+  /// - Parameter end: The time at which the last fault was healed.
+  func problems(after end: UInt64) -> [String] {
+    let (history, verdict) = (recording.history, check(recording.history, as: .register))
+    guard case .holds = verdict else { return ["etcdctl and /v1: \(verdict)"] }
+    let isServed = history.operations.contains {
+      $0.process == etcdctl.process && $0.outcome == .ok && $0.invokedAt ?? 0 >= end
+    }
+    return recording.harnessErrors + (isServed ? [] : ["etcdctl got no response after the faults"])
+  }
+
+  var succeeded: Int {
+    recording.history.operations.count { $0.process == etcdctl.process && $0.outcome == .ok }
+  }
+
+  private func runNative(_ random: SeededRandom) async {
+    var random = random
+    while !recording.isFinished {
+      let (key, value) = (keySet.keys().pick(&random), keySet.nextValue())
+      if random.chance(4, in: 5) {
+        _ = await RegisterWorkload.read(key, native)
+      } else {
+        await native.record("write", key: .text(key), .integer(value)) { () throws(ClientError) in
+          try await native.store.write(key, "\(value)")
+          return .ok(nil)
+        }
+      }
+      try? await Task.sleep(for: .milliseconds(50 + random.below(50)))
+    }
+  }
+
+  private func performOperation(
+    at node: NodeID, _ seen: inout [String: String], _ random: inout SeededRandom
+  ) async {
+    let (key, value) = (keySet.keys().pick(&random), keySet.nextValue())
+    switch (random.below(3), seen[key]) {
+    case (0, _):
+      await etcdctl.record("write", key: .text(key), .integer(value)) { () throws(ClientError) in
+        _ = try await run(["put", key, "\(value)"], at: node)
+        return .ok(nil)
+      }
+    case (1, let old?):
+      let pair: [HistoryValue] = [HistoryValue(number: old), .integer(value)]
+      await etcdctl.record("cas", key: .text(key), .list(pair)) { () throws(ClientError) in
+        let script = "value(\"\(key)\") = \"\(old)\"\n\nput \(key) \(value)\n\n\n"
+        let output = try await run(["txn"], input: script, at: node)
+        return .ok(output.contains("SUCCESS") ? nil : .boolean(false))
+      }
+    case _:
+      await etcdctl.record("read", key: .text(key)) { () throws(ClientError) in
+        let lines = try await run(["get", key], at: node)
+        seen[key] = lines.firstIndex(of: key).flatMap { lines.dropFirst($0 + 1).first }
+        return .ok(HistoryValue(number: seen[key]))
+      }
+    }
+  }
+
+  /// Runs etcdctl and returns its output lines. Every failure counts as an unknown outcome.
+  private func run(
+    _ arguments: [String], input: String = "", at node: NodeID
+  ) async throws(ClientError) -> [String] {
+    let (script, log) = (directory + "/etcdctl.in", directory + "/etcdctl.out")
+    var options = ["--dial-timeout", "1s", "--command-timeout", "2s", "--endpoints"]
+    options.append((nodes.security == nil ? "http://" : "https://") + "\(nodes.endpoint(node))")
+    if let file = nodes.security?.caFile {
+      options += [
+        "--cacert", file, "--user",
+        "\(ClusterSecuritySetup.user.name):\(ClusterSecuritySetup.user.password)",
+      ]
+    }
+    try? TextFile.write(input, to: script)
+    unlink(log)
+    let descriptor = open(script, O_RDONLY | O_CLOEXEC)
+    defer { close(descriptor) }
+    let process = try? ChildProcess(
+      ["etcdctl"] + options + arguments, log: log, input: descriptor, variables: ["ETCDCTL_API=3"])
+    let exitStatus = await process?.exitStatus(within: .seconds(5))
+    let output = TextFile.read(log)
+    guard exitStatus == .exit(0) else {
+      // The credentials and permissions are valid, so a denial is reported as an error.
+      let isDenied = output.contains("invalid user ID") || output.contains("permission denied")
+      throw ClientError(
+        isDenied ? .permissionDenied : .timeout, output, outcome: .unknown, retryable: false)
+    }
+    return output.split(separator: "\n").map(String.init)
+  }
+}

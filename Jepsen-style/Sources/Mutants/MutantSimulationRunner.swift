@@ -1,0 +1,124 @@
+import Foundation
+
+/// Runs the simulator against mutants in child processes, two at a time.
+public struct MutantSimulationRunner: ~Copyable {
+  private struct RunningMutant {
+    let mutant: Mutant?
+    let process: Process
+    let output: FileHandle
+    var buffer: [UInt8] = []
+    var seedsRun = 0
+    var replay = ""
+    var violation: String?
+    var isClean = false
+    var isHung = false
+    var lastOutputTime = ContinuousClock.now
+  }
+
+  private let program: String
+  private let seeds: Int
+  private var waiting: [(number: Int, mutant: Mutant?)]
+  private var children: [RunningMutant] = []
+
+  private static let concurrency = 2
+  // A seed takes under a second. The rest is margin for a loaded machine.
+  private static let outputTimeout = Duration.seconds(60)
+
+  /// - Parameters:
+  ///   - program: The executable built from the mutated sources.
+  ///   - mutants: The mutants and their activation numbers. `(0, nil)` runs the unmodified code.
+  ///   - seeds: The number of seeds to run per mutant.
+  public init(program: String, _ mutants: [(number: Int, mutant: Mutant?)], seeds: Int) {
+    self.program = program
+    self.seeds = seeds
+    waiting = mutants.reversed()
+  }
+
+  /// Waits for the next result. Returns nil when all mutants have finished.
+  public mutating func next() throws(MutantError) -> MutationTestResult? {
+    while true {
+      while children.count < Self.concurrency, let (number, mutant) = waiting.popLast() {
+        children.append(try launch(number, mutant))
+      }
+      guard !children.isEmpty else { return nil }
+      if let index = pollOutput() {
+        let ended = children.remove(at: index)
+        return finish(ended)
+      }
+    }
+  }
+
+  private func launch(_ number: Int, _ mutant: Mutant?) throws(MutantError) -> RunningMutant {
+    let process = Process()
+    process.executableURL = URL(fileURLWithPath: program)
+    process.arguments = [
+      String(seeds), "1", mutant?.profile ?? "any", String(mutant?.nodes ?? 0),
+    ]
+    process.environment = [MutatedPackage.variable: String(number)]
+    let pipe = Pipe()
+    process.standardOutput = pipe
+    process.standardError = FileHandle.nullDevice
+    do {
+      try process.run()
+    } catch {
+      throw .unreadable(path: program)
+    }
+    try? pipe.fileHandleForWriting.close()
+    return RunningMutant(mutant: mutant, process: process, output: pipe.fileHandleForReading)
+  }
+
+  /// Waits for output, and returns the index of a child process that has exited, if any.
+  private mutating func pollOutput() -> Int? {
+    var polled = children.map {
+      pollfd(fd: $0.output.fileDescriptor, events: Int16(POLLIN), revents: 0)
+    }
+    poll(&polled, nfds_t(polled.count), 1000)
+    for index in children.indices {
+      if polled[index].revents != 0, !Self.readOutput(&children[index]) { return index }
+      if children[index].lastOutputTime.duration(to: .now) > Self.outputTimeout {
+        children[index].isHung = true
+        kill(children[index].process.processIdentifier, SIGKILL)
+      }
+    }
+    return nil
+  }
+
+  /// Parses a child's available output. Returns false at end of file.
+  private static func readOutput(_ child: inout RunningMutant) -> Bool {
+    let data = child.output.availableData
+    guard !data.isEmpty else { return false }
+    child.lastOutputTime = .now
+    child.buffer += data
+    while let end = child.buffer.firstIndex(of: UInt8(ascii: "\n")) {
+      let line = String(decoding: child.buffer[..<end], as: UTF8.self)
+      child.buffer.removeFirst(end + 1)
+      if line.hasPrefix("tries ") {
+        child.seedsRun += 1
+        child.replay = String(line.dropFirst(6))
+      } else if line.hasPrefix("broken ") {
+        child.violation = String(line.dropFirst(7))
+      } else if line == "clean" {
+        child.isClean = true
+      }
+    }
+    return true
+  }
+
+  private func finish(_ child: RunningMutant) -> MutationTestResult {
+    child.process.waitUntilExit()
+    try? child.output.close()
+    let outcome: MutationTestResult.Outcome =
+      if let violation = child.violation {
+        .detected(violation)
+      } else if child.isClean {
+        .survived
+      } else if child.isHung {
+        .hung
+      } else {
+        .trapped(signal: child.process.terminationStatus)
+      }
+    return MutationTestResult(
+      name: child.mutant?.name ?? "", outcome: outcome, seeds: child.seedsRun,
+      replay: child.replay)
+  }
+}

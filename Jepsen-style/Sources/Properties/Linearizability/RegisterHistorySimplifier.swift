@@ -1,0 +1,89 @@
+/// Simplifies a register history without changing the result: removes unobservable writes with
+/// unknown outcomes, and merges values that were never observed.
+///
+/// Long runs under faults have hundreds of such writes. Each may take effect at any time, which
+/// would produce 2ⁿ configurations.
+struct RegisterHistorySimplifier {
+  typealias Call = RegisterModel.Call
+
+  /// Represents every value that no call observed. Real values are numbered from zero.
+  static let unobserved: Int32 = -1
+
+  /// Values that a compare-and-set expected but did not find.
+  private let mismatched: Set<Int32>
+  private let initial: Int32
+
+  init(_ calls: [TimedCall<Call>], initial: Int32) {
+    self.initial = initial
+    var mismatched: Set<Int32> = []
+    for case .mismatch(let value) in calls.map(\.call) { mismatched.insert(value) }
+    self.mismatched = mismatched
+  }
+
+  /// Returns the relevant calls in their original order, with unobserved values merged.
+  func applied(to calls: [TimedCall<Call>]) -> [TimedCall<Call>] {
+    var remaining = calls
+    var count = 0
+    // Removing a call can make another value unobserved, so repeat until nothing changes.
+    repeat {
+      count = remaining.count
+      let (observed, written) = (observed(by: remaining), written(by: remaining))
+      remaining.removeAll { $0.completed == nil && isRemovable($0.call, observed, written) }
+    } while remaining.count < count
+    let observed = observed(by: remaining)
+    return remaining.map { $0.completed == nil ? $0.with(Self.normalized($0.call, observed)) : $0 }
+  }
+
+  // Removing a write leaves the previous value in place until the next write. That changes no
+  // response if the written value was never observed and no compare-and-set reported a mismatch on
+  // the previous value.
+  private func isRemovable(_ call: Call, _ observed: Set<Int32>, _ written: Set<Int32>) -> Bool {
+    switch call {
+    case .read, .mismatch: true
+    case .write(let value): mismatched.isEmpty && !observed.contains(value)
+    case .compareAndSet(let old, let new):
+      // A compare-and-set cannot have succeeded if its expected value was never written.
+      !written.contains(old) || (!observed.contains(new) && !mismatched.contains(old))
+    }
+  }
+
+  /// The values that some response depends on.
+  private func observed(by calls: [TimedCall<Call>]) -> Set<Int32> {
+    var observed = mismatched
+    for timed in calls {
+      switch timed.call {
+      case .read(let value), .compareAndSet(let value, _): observed.insert(value)
+      case .write, .mismatch: break
+      }
+    }
+    return observed
+  }
+
+  private func written(by calls: [TimedCall<Call>]) -> Set<Int32> {
+    var written: Set<Int32> = [initial]
+    for timed in calls {
+      switch timed.call {
+      case .write(let value), .compareAndSet(_, let value): written.insert(value)
+      case .read, .mismatch: break
+      }
+    }
+    return written
+  }
+
+  // Unobserved values are indistinguishable, and merging them makes states and calls equal.
+  // Completed calls keep their values for counterexample reports.
+  private static func normalized(_ call: Call, _ observed: Set<Int32>) -> Call {
+    switch call {
+    case .read, .mismatch: call
+    case .write(let value): .write(observed.contains(value) ? value : unobserved)
+    case .compareAndSet(let old, let new):
+      .compareAndSet(old: old, new: observed.contains(new) ? new : unobserved)
+    }
+  }
+}
+
+extension TimedCall {
+  fileprivate func with(_ call: Call) -> TimedCall {
+    TimedCall(call, invoked: invoked, completed: completed, operation: operation)
+  }
+}

@@ -1,0 +1,43 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+
+/// A client of the multi-step APIs: locks, elections and web sessions. It sends one request at a
+/// time and often disconnects before the response.
+struct SimulatedApplication {
+  enum Request {
+    /// - Parameter key: the idempotency key, the same for a retry.
+    case lock(Bytes, timeToLive: UInt64, wait: TimeSpan, key: Bytes?)
+    case unlock(LockGuard)
+    case observe(Bytes, waitsForLeader: Bool)
+    case createSession(value: Bytes, timeToLive: UInt64)
+    case readSession(Bytes)
+    case updateSession(Bytes, value: Bytes)
+    case endSession(Bytes)
+  }
+
+  /// The expected state of the application's web session.
+  struct Session {
+    let id: Bytes
+    let timeToLive: UInt64
+    var value: Bytes
+    /// Values of writes that were never acknowledged, and so may be applied at any time.
+    var uncertain: [Bytes] = []
+    /// The start time of the last successful use.
+    var lastUse: Instant
+    var mayBeEnded = false
+    var isEnded = false
+  }
+
+  let index: Int
+  let caller: Caller?
+  /// Identifies the request in progress.
+  var attempt: UInt64 = 0
+  var lock: LockGuard?
+  /// A lock request whose result is unknown.
+  var unfinished: Request?
+  var session: Session?
+
+  /// A connection ID that is distinct from those of watchers and other clients.
+  func connection(of attempt: UInt64) -> UInt64 { 1 << 61 | UInt64(index) << 40 | attempt }
+}

@@ -1,0 +1,235 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+internal import RaftCore
+internal import RaftTypes
+
+/// Observes all nodes and checks Raft's safety properties (figure 3 of the paper): election safety,
+/// log matching, leader completeness and state machine safety. Also checks client responses.
+struct SafetyOracle {
+  private struct ObservedEntry {
+    let entry: Entry
+    let previous: LogPosition
+  }
+
+  /// The committed entries from index 1. `commitTerms` has the term in which each was first seen
+  /// committed.
+  private(set) var committedPositions: [LogPosition] = []
+  private var commitTerms: [Term] = []
+  /// Every entry that any log ever held, by index. One index can have entries of several terms.
+  private var slots: [[ObservedEntry]] = []
+  private var leaders = SortedMap<Term, NodeID>()
+  /// The state hash after each index, as reported by the first node to apply it.
+  private var hashes: [UInt64?] = []
+  /// The values of committed writes. `rejected` has the values of writes reported as not applied.
+  private(set) var written: Set<UInt64> = []
+  private var rejected: Set<UInt64> = []
+  var responseChecker = ResponseChecker()
+  /// The current simulation time, for lease checks.
+  var now = Instant(nanoseconds: 0)
+  /// The highest log index in any client response.
+  private(set) var acknowledged = LogIndex.zero
+  private(set) var elections = 0
+  /// Terms whose election was started by a leadership transfer.
+  private var transfers: Set<Term> = []
+
+  var lastCommitted: LogIndex { LogIndex(UInt64(committedPositions.count)) }
+
+  /// The committed configurations and their log indexes.
+  private var configurations: [(index: LogIndex, membership: Membership)] = []
+  var configuration: (index: LogIndex, membership: Membership)? { configurations.last }
+
+  /// The committed membership in effect at `index`.
+  func membership(at index: LogIndex) -> Membership? {
+    configurations.last { $0.index <= index }?.membership
+  }
+
+  /// Whether an uncommitted configuration can still be committed. At or below `lastCommitted`,
+  /// another entry has taken its index.
+  func mayCommit(_ configuration: IndexedMembership) -> Bool { configuration.index > lastCommitted }
+
+  /// Whether this is the committed entry at its index. True for index zero.
+  func isCommitted(_ position: LogPosition) -> Bool {
+    guard position.index > .zero else { return true }
+    let offset = Int(position.index.number) - 1
+    return committedPositions.indices.contains(offset) && committedPositions[offset] == position
+  }
+
+  /// Encodes the unique number of a client's write as an 8-byte little-endian value.
+  static func value(_ number: UInt64) -> [UInt8] {
+    (0..<8).map { UInt8(truncatingIfNeeded: number >> (8 * $0)) }
+  }
+
+  static func number(_ bytes: some Collection<UInt8>) -> UInt64 {
+    var number: UInt64 = 0
+    var shift: UInt64 = 0
+    for byte in bytes.prefix(8) {
+      number |= UInt64(byte) << shift
+      shift += 8
+    }
+    return number
+  }
+
+  // MARK: Logs
+
+  /// Checks log matching by induction: a position has the same entry and predecessor in every log.
+  mutating func recordEntries(
+    _ entries: [Entry], after before: LogPosition, in node: NodeID
+  ) throws(SimulationViolation) {
+    var previous = before
+    for entry in entries {
+      let offset = Int(entry.index.number)
+      while slots.count <= offset { slots.append([]) }
+      if let known = slots[offset].first(where: { $0.entry.term == entry.term }) {
+        guard known.entry == entry, known.previous == previous else {
+          throw SimulationViolation(
+            "log matching: \(node) has another \(entry.position) than others")
+        }
+      } else {
+        slots[offset].append(ObservedEntry(entry: entry, previous: previous))
+      }
+      previous = entry.position
+    }
+  }
+
+  /// Checks state machine safety: only one entry is ever committed at an index.
+  mutating func recordCommit(
+    _ position: LogPosition, by node: NodeID, in term: Term
+  ) throws(SimulationViolation) {
+    let offset = Int(position.index.number) - 1
+    if offset < committedPositions.count {
+      guard committedPositions[offset] == position else {
+        throw SimulationViolation(
+          "\(node) commits \(position) where \(committedPositions[offset]) is chosen")
+      }
+      return
+    }
+    guard offset == committedPositions.count else {
+      throw SimulationViolation("\(node) commits \(position), the history ends at \(lastCommitted)")
+    }
+    committedPositions.append(position)
+    commitTerms.append(term)
+    try record(position)
+  }
+
+  private mutating func record(_ position: LogPosition) throws(SimulationViolation) {
+    let offset = Int(position.index.number)
+    guard offset < slots.count,
+      let slot = slots[offset].first(where: { $0.entry.term == position.term })
+    else { throw SimulationViolation("\(position) is chosen and was never written") }
+    responseChecker.apply(slot.entry, at: now)
+    switch slot.entry.payload {
+    case .genesis(_, let membership), .membership(let membership):
+      try checkTransition(membership, at: position)
+      configurations.append((position.index, membership))
+    case .command, .termStart, .address, .snapshotMark, .level: break
+    }
+    guard case .command(let bytes) = slot.entry.payload else { return }
+    for value in Self.values(in: bytes) {
+      written.insert(value)
+      guard !rejected.contains(value) else {
+        throw SimulationViolation(
+          "the write of \(value) is in \(position); its client heard: not applied")
+      }
+    }
+  }
+
+  // Voters change in two steps (Raft §6): a joint configuration has the previous voters as its
+  // outgoing set, and the next configuration keeps the incoming set.
+  private func checkTransition(_ next: Membership, at position: LogPosition)
+    throws(SimulationViolation)
+  {
+    guard let former = configurations.last?.membership else { return }
+    let isStep =
+      next.outgoing.map { !former.isJoint && $0 == former.voters } ?? (next.voters == former.voters)
+    guard isStep else {
+      throw SimulationViolation(
+        "the configuration of \(position) does not follow from the one before")
+    }
+  }
+
+  static func values(in bytes: Bytes) -> [UInt64] {
+    guard let command = try? Command(decoding: bytes) else { return [] }
+    switch command.operation {
+    case .put(let put), .putFor(let put, _): return [number(put.value)]
+    case .transaction(let transaction):
+      return (transaction.success + transaction.failure).compactMap { step in
+        if case .put(let put) = step { number(put.value.suffix(8)) } else { nil }
+      }
+    case .delete, .compact, .session, .lease, .add, .settle, .release, .service, .rights,
+      .raiseRevision:
+      return []
+    }
+  }
+
+  /// Checks that all nodes have the same state hash after applying the same index.
+  mutating func recordApplied(
+    _ index: LogIndex, hash: UInt64, by node: NodeID
+  ) throws(SimulationViolation) {
+    let offset = Int(index.number)
+    while hashes.count <= offset { hashes.append(nil) }
+    guard let known = hashes[offset] else {
+      hashes[offset] = hash
+      return
+    }
+    guard known == hash else {
+      throw SimulationViolation(
+        "\(node) has another state at \(index) than others: nothing may depend on the node")
+    }
+  }
+
+  // MARK: Leaders
+
+  /// Checks election safety and leader completeness.
+  mutating func recordLeader(_ node: RaftNode) throws(SimulationViolation) {
+    if let other = leaders[node.term] {
+      guard other == node.id else {
+        throw SimulationViolation("election safety: \(other) and \(node.id) lead \(node.term)")
+      }
+      return
+    }
+    leaders[node.term] = node.id
+    elections += 1
+    // Only entries committed in earlier terms are required: a paused candidate may win its term
+    // late.
+    for offset in committedPositions.indices.suffix(64) where commitTerms[offset] < node.term {
+      let position = committedPositions[offset]
+      guard position.index <= node.log.base.index || node.log.holds(position) else {
+        throw SimulationViolation(
+          "leader completeness: \(node.id) leads \(node.term) without \(position)")
+      }
+    }
+  }
+
+  mutating func recordTransfer(_ term: Term) { transfers.insert(term) }
+  func isTransfer(_ term: Term) -> Bool { transfers.contains(term) }
+
+  // MARK: Clients
+
+  /// Checks that an acknowledged write is committed.
+  mutating func recordAcknowledgment(_ value: UInt64, _ stamp: ReplyHeader)
+    throws(SimulationViolation)
+  {
+    guard written.contains(value) else {
+      throw SimulationViolation("\(stamp.node) acknowledges \(value), which no chosen entry holds")
+    }
+    try recordResponse(stamp)
+  }
+
+  /// Checks that a response reflects only committed state.
+  mutating func recordResponse(_ stamp: ReplyHeader) throws(SimulationViolation) {
+    guard stamp.index <= lastCommitted else {
+      throw SimulationViolation(
+        "\(stamp.node) answers from \(stamp.index), chosen is \(lastCommitted)")
+    }
+    acknowledged = max(acknowledged, stamp.index)
+  }
+
+  /// Checks that a write reported as not applied is never committed.
+  mutating func recordRejection(_ value: UInt64) throws(SimulationViolation) {
+    rejected.insert(value)
+    guard !written.contains(value) else {
+      throw SimulationViolation("a client heard of \(value): not applied; a chosen entry holds it")
+    }
+  }
+}

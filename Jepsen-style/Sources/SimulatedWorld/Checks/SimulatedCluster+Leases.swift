@@ -1,0 +1,76 @@
+internal import Determinism
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+
+// Checks the leader lease rules that keep the VIP exclusive. Breaking one rarely produces two
+// holders, so each is checked directly.
+extension SimulatedCluster {
+  func checkLeases(_ node: SimulatedNode, _ old: ObservedNodeState, _ view: ObservedNodeState)
+    throws(SimulationViolation)
+  {
+    guard view.isLeader else { return }
+    if let from = view.leaseFrom, from != old.leaseFrom { try checkLease(node, view, from) }
+    if !old.isLeader || view.term != old.term { try checkPreviousLeaderContact(node, view) }
+  }
+
+  /// Checks that a lease starts when the acknowledged heartbeat round was sent, not when the
+  /// responses arrived (§6.4.1, pitfall 19).
+  private func checkLease(
+    _ node: SimulatedNode, _ view: ObservedNodeState, _ from: Instant
+  ) throws(SimulationViolation) {
+    // As for reads, only committed configurations are checked.
+    guard let core = node.process?.replica.state.core, let membership = core.membership,
+      let configured = core.configurations.effectiveIndex, configured <= view.commit
+    else { return }
+    for voterSet in membership.voterSets {
+      guard let confirmedAt = node.contacts.lastConfirmedRoundTime(by: voterSet, for: node.id)
+      else { continue }
+      guard from <= node.clock.local(confirmedAt) else {
+        throw SimulationViolation(
+          "\(node.id) in \(view.term) counts its lease from later than it asked")
+      }
+    }
+  }
+
+  /// Checks that a new leader's estimate of its voters' last contact with an older leader is not
+  /// too early. The older leader's lease may run from that time (pitfall 20).
+  private func checkPreviousLeaderContact(_ node: SimulatedNode, _ view: ObservedNodeState)
+    throws(SimulationViolation)
+  {
+    // Voters report elapsed time by their own clocks, so this check needs bounded drift.
+    guard isClockDriftBounded, let core = node.process?.replica.state.core,
+      case .leader(let leadership) = core.role, let membership = core.membership
+    else { return }
+    for voterSet in membership.voterSets {
+      let coveredVoters = nodes.filter { voter in
+        guard voterSet.contains(voter.id), voter.hasVoted(for: node.id, in: view.term) else {
+          return false
+        }
+        // A candidate that was frozen may win long after, when others follow a later leader.
+        guard let contact = voter.contacts.lastLeaderContact, contact.term < view.term else {
+          return true
+        }
+        return node.clock.local(voter.clock.simulationTime(contact.at)) <= leadership.heard
+          + Self.rounding
+      }
+      guard coveredVoters.count > voterSet.count / 2 else {
+        throw SimulationViolation(
+          "\(node.id) leads \(view.term) and forgets whom its voters of \(voterSet) have heard")
+      }
+    }
+  }
+
+  private static var rounding: TimeSpan { .microseconds(1) }
+
+  /// Checks that forwarded call IDs are not reused across restarts, so that an old response cannot
+  /// complete a new call (pitfall 60).
+  func checkForwardedCallID(_ node: SimulatedNode, _ frame: PeerFrame) throws(SimulationViolation) {
+    guard case .forward(let call) = frame else { return }
+    guard let runID = node.forwarded.updateValue(node.runID, forKey: call.id), runID != node.runID
+    else { return }
+    throw SimulationViolation(
+      "\(node.id) names a forwarded call as it named one of an earlier life")
+  }
+}

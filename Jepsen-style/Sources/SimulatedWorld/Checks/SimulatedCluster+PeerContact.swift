@@ -1,0 +1,88 @@
+internal import Determinism
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+
+// Checks that a follower with a live leader grants no votes, and that a leader without a quorum
+// steps down.
+extension SimulatedCluster {
+  /// Records the leader and follower messages among the inputs of the last iteration.
+  func recordContacts(_ inputs: [ReplicaInput], at node: SimulatedNode, _ view: ObservedNodeState) {
+    let local = node.clock.local(now)
+    if view.isLeader { node.contacts.recordLeadership(view.term, of: nodes.count, at: local) }
+    for input in inputs {
+      if case .linkLost(_, let loss) = input, loss.direction == .incoming, loss.reset {
+        // A reset suggests that the leader crashed, so the node may vote at once (deviation from
+        // §4.2.3).
+        node.contacts.clearLeader()
+      }
+      guard case .frame(.raft(let envelope), let peer) = input else { continue }
+      // This applies even if a later message in the same iteration has a still newer term.
+      switch envelope.message {
+      case .voteRequest(let request) where !request.isTransfer: break
+      case .preVoteRequest: break
+      case _ where envelope.term > node.contacts.followed?.term ?? envelope.term:
+        node.contacts.clearLeader()
+      case _: break
+      }
+      guard envelope.term == view.term else { continue }
+      switch envelope.message {
+      case .append, .heartbeat, .snapshotChunk:
+        if view.leader == peer { node.contacts.recordLeaderContact(in: view.term, at: local) }
+      case .appendReply:
+        if view.isLeader { node.contacts.recordResponse(Int(peer.number) - 1, at: local) }
+      case .heartbeatReply(let reply):
+        guard view.isLeader else { continue }
+        node.contacts.recordResponse(Int(peer.number) - 1, at: local)
+        node.contacts.recordResponse(Int(peer.number) - 1, round: reply.round)
+      case _: break
+      }
+    }
+  }
+
+  /// Checks that a leader steps down after two maximum election timeouts without quorum contact, so
+  /// that its clients do not wait in vain (pitfalls 41, 45).
+  func checkQuorumContact(_ node: SimulatedNode, _ view: ObservedNodeState)
+    throws(SimulationViolation)
+  {
+    // Loss of contact persists, so checking every eighth iteration is enough.
+    guard view.isLeader, statistics.turns % 8 == 0,
+      let membership = node.process?.replica.state.core.membership
+    else { return }
+    let local = node.clock.local(now)
+    let since = node.contacts.recordVoters(
+      membership.voters + (membership.outgoing ?? []), at: local)
+    for voterSet in [membership.voters, membership.outgoing ?? []] {
+      guard let lastContact = node.contacts.lastQuorumContact(of: voterSet, by: node.id) else {
+        continue
+      }
+      guard local <= max(lastContact, since) + settings.electionMost * 2 + settings.heartbeat * 2
+      else {
+        throw SimulationViolation(
+          "\(node.id) leads \(view.term) and hears no majority of \(voterSet)")
+      }
+    }
+  }
+
+  /// Checks that a node grants no vote within the minimum election timeout of a leader's message,
+  /// even across a restart, because the leader's lease relies on that (§4.2.3, §6.4.1, pitfalls 20
+  /// and 28). Leadership transfers are exempt.
+  func checkVoteTiming(_ node: SimulatedNode, _ frame: PeerFrame) throws(SimulationViolation) {
+    guard case .raft(let envelope) = frame else { return }
+    switch envelope.message {
+    case .heartbeat(let heartbeat): node.contacts.recordHeartbeat(heartbeat.round, at: now)
+    case .voteRequest(let request):
+      if request.isTransfer { oracle.recordTransfer(envelope.term) }
+    case .voteReply(let reply) where reply.granted:
+      guard let followed = node.contacts.followed, followed.term < envelope.term,
+        !oracle.isTransfer(envelope.term)
+      else { return }
+      guard node.clock.local(now) >= followed.at + settings.electionLeast else {
+        throw SimulationViolation(
+          "\(node.id) votes in \(envelope.term) and heard the leader of \(followed.term) just now")
+      }
+    case _: break
+    }
+  }
+}

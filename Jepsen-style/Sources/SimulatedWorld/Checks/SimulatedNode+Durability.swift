@@ -1,0 +1,56 @@
+internal import Determinism
+internal import PeerProtocol
+internal import RaftTypes
+
+extension SimulatedNode {
+  /// Checks that outgoing acknowledgments and votes are backed by durable state (Raft §5.2, §5.3).
+  func checkDurability(of frame: PeerFrame) throws(SimulationViolation) {
+    guard case .raft(let envelope) = frame, let process else { return }
+    switch envelope.message {
+    case .appendReply(.accepted(let durable)):
+      let snapshot = process.storage.snapshot?.index ?? .zero
+      // An acknowledgment from an older term may have waited for a hard state write while a newer
+      // leader replaced the entry. It no longer counts, but the entry must have been durable once.
+      let isLate = envelope.term < process.view.term
+      let log = process.storage.durable
+      guard
+        durable.index <= snapshot || log.contains(durable) || (isLate && log.wasReplaced(durable))
+      else {
+        throw SimulationViolation(
+          "\(id) acknowledges \(durable), its disk ends at \(process.storage.synced)")
+      }
+      acknowledged[envelope.term] = max(acknowledged[envelope.term] ?? .zero, durable.index)
+    case .voteReply(let reply) where reply.granted: try checkVote(envelope.term, for: envelope.to)
+    case .voteRequest: try checkVote(envelope.term, for: id)
+    case .repairReply(let reply):
+      // The reply describes the log when the node entered this term. A leader may have sent the
+      // entry while the reply waited for the hard state write.
+      guard process.truncationChecker.lastTermWithLeader < envelope.term else { return }
+      // Entries still on disk may be reported absent if they are being replaced, or were discarded
+      // because a majority lacked them (decision 25).
+      let voided = process.truncationChecker.discardedFrom ?? LogIndex(.max)
+      for position in reply.absent
+      where position.index < voided && !isReplacing(position.index)
+        && process.storage.durable.contains(position)
+      {
+        throw SimulationViolation("\(id) denies \(position), which its disk has")
+      }
+    case .preVoteRequest, .preVoteReply, .voteReply, .append, .appendReply, .heartbeat,
+      .heartbeatReply, .snapshotChunk, .snapshotReply, .timeoutNow, .readIndexRequest,
+      .readIndexReply, .repairRequest:
+      break
+    }
+  }
+
+  // A later term on disk is also safe, because the node can never vote in this term again.
+  private func checkVote(_ term: Term, for candidate: NodeID) throws(SimulationViolation) {
+    guard hardState == HardState(term: term, vote: candidate) || hardState.term > term else {
+      throw SimulationViolation(
+        "\(id) votes for \(candidate) in \(term), its disk says \(hardState)")
+    }
+    if let other = votes[term], other != candidate {
+      throw SimulationViolation("\(id) votes for \(other) and for \(candidate) in \(term)")
+    }
+    votes[term] = candidate
+  }
+}

@@ -1,0 +1,59 @@
+internal import ClientProtocol
+internal import ClientServices
+internal import Determinism
+internal import Faults
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+
+// Checks that stale reads are monotonic: a node never serves older state than it could have served
+// before a restart, or before its state or disk was replaced.
+extension SimulatedCluster {
+  /// Clients reconnect as soon as a node is back, some before it has a leader and some after.
+  func scheduleStaleReads(afterStartOf node: SimulatedNode) {
+    for latest in [.milliseconds(1), settings.heartbeat, settings.electionMost * 2] {
+      schedule(.staleRead(node.nodeIndex), in: clientRandom.span(from: .zero, to: latest))
+    }
+  }
+
+  func readStale(at node: SimulatedNode) {
+    guard let process = node.process,
+      let context = process.services.open(nil, as: trustedCaller, timeout: parameters.clientTimeout)
+    else { return }
+    let query = RangeQuery(range: .prefix(Array("k".utf8)[...]))
+    context.submit(.read(query, .stale)) { [unowned self, unowned node] reply in
+      context.end()
+      guard case .range(let page) = reply.body else { return }
+      runCheck { () throws(SimulationViolation) in
+        try oracle.responseChecker.check(query, page, reply.stamp)
+      }
+      statistics.staleReads += 1
+      if node.process?.view.leader == nil { statistics.staleReadsWithoutLeader += 1 }
+    }
+  }
+
+  /// Checks that neither the iteration's responses nor the node's caught-up state go back in time.
+  /// Readiness and etcd's Status depend on the latter.
+  func checkNoRewind(_ node: SimulatedNode, _ process: NodeProcess, _ effects: ReplicaEffects)
+    throws(SimulationViolation)
+  {
+    func check(_ index: LogIndex, against floor: LogIndex) throws(SimulationViolation) {
+      guard index < floor else { return }
+      throw SimulationViolation("back in time: \(node.id) serves \(index) after \(floor)")
+    }
+    // A long read may finish after a later short one, so compare only against earlier process runs.
+    for response in effects.responses {
+      switch response.reply.body {
+      case .range, .found: try check(response.reply.stamp.index, against: process.servedBeforeStart)
+      case _: break
+      }
+    }
+    for event in effects.notifications {
+      guard case .reply(let reply) = event.body else { continue }
+      try check(reply.stamp.index, against: process.servedBeforeStart)
+    }
+    guard process.view.isStateValid, !process.view.isRewound else { return }
+    try check(process.view.applied, against: node.served)
+    node.served = process.view.applied
+  }
+}

@@ -1,0 +1,125 @@
+internal import Determinism
+internal import PeerProtocol
+internal import RaftTypes
+internal import Replica
+
+// Frame delivery, disconnects and reconnects.
+extension SimulatedCluster {
+  func send(_ outbound: OutboundFrame, from node: SimulatedNode) {
+    let to = Int(outbound.to.number) - 1
+    guard nodes.indices.contains(to), to != node.nodeIndex else { return }
+    let frame = outbound.frame
+    guard mayCampaign || !frame.isCampaign else { return }
+    switch network.send(frame, from: node.nodeIndex, to: to, at: now) {
+    case .lost: break
+    case .arrives(let time, let again):
+      let packet = Packet(
+        from: node.nodeIndex, to: to, generation: network.generation(node.nodeIndex, to),
+        frame: frame)
+      eventQueue.add(.arrival(packet), at: time)
+      if let again { eventQueue.add(.arrival(packet), at: again) }
+    case .queued: network[node.nodeIndex, to].waiting.append(frame)
+    case .notConnected:
+      if frame.frameClass == .call { enqueue(.unsent(frame, to: outbound.to), to: node) }
+    case .breaks(let time):
+      let generation = network.generation(node.nodeIndex, to)
+      eventQueue.add(.linkBreaks(from: node.nodeIndex, to: to, generation: generation), at: time)
+    }
+  }
+
+  func deliver(_ packet: Packet) {
+    // Raft messages may arrive after their connection has closed. Calls may not.
+    if packet.frame.frameClass == .call,
+      network.generation(packet.from, packet.to) != packet.generation
+    {
+      return
+    }
+    enqueue(.frame(packet.frame, from: nodes[packet.from].id), to: nodes[packet.to])
+  }
+
+  /// Closes the connection that `from` dialed. Each end is notified after its own random delay.
+  func disconnect(_ from: Int, _ to: Int, reset: Bool) {
+    guard network[from, to].isUp else { return }
+    let unsent = network.disconnect(from: from, to: to)
+    let (sender, receiver) = (nodes[from], nodes[to])
+    if sender.isUp {
+      schedule(
+        .linkLost(
+          to: from, runID: sender.runID, peer: receiver.id,
+          LinkLoss(direction: .outgoing, reset: reset, unsent: unsent)), in: network.delay())
+    }
+    if receiver.isUp {
+      schedule(
+        .linkLost(
+          to: to, runID: receiver.runID, peer: sender.id,
+          LinkLoss(direction: .incoming, reset: reset, unsent: [])), in: network.delay())
+    }
+    redial(from, to)
+  }
+
+  func redial(_ from: Int, _ to: Int) {
+    let generation = network[from, to].generation
+    schedule(
+      .dial(from: from, to: to, generation: generation),
+      in: network.random.span(from: .milliseconds(1), to: network.maxRedialDelay))
+  }
+
+  func dial(_ from: Int, _ to: Int, _ generation: UInt64) {
+    guard network[from, to].generation == generation, !network[from, to].isUp, nodes[from].isUp
+    else { return }
+    guard nodes[to].isUp, nodes[to].pausedUntil == nil, network.canConnect(from, to) else {
+      return redial(from, to)
+    }
+    guard !rejects(to, from) else { return redial(from, to) }
+    // The handshake reports the peer's disk incarnation and supported feature level.
+    enqueue(.peerDisk(nodes[to].id, nodes[to].incarnation), to: nodes[from])
+    let level = min(nodes[from].supportedLevel, nodes[to].supportedLevel)
+    enqueue(.peerLevel(nodes[to].id, level), to: nodes[from])
+    if rejects(from, to) { redial(from, to) } else { network[from, to].isUp = true }
+  }
+
+  /// Applies a new peer set, closing connections to peers with an untrusted disk incarnation.
+  func setPeers(_ peers: PeerSet, of node: SimulatedNode, _ process: NodeProcess) {
+    process.peers = peers
+    for peer in nodes where peer !== node && rejects(node.nodeIndex, peer.nodeIndex) {
+      disconnect(node.nodeIndex, peer.nodeIndex, reset: false)
+      disconnect(peer.nodeIndex, node.nodeIndex, reset: false)
+    }
+  }
+
+  // Whether a node rejects a peer for having the wrong disk incarnation. A node with an older
+  // configuration than the peer accepts it, so that it can catch up. Non-members are accepted too,
+  // which is harsher than production.
+  private func rejects(_ nodeIndex: Int, _ other: Int) -> Bool {
+    guard let own = nodes[nodeIndex].process?.peers else { return false }
+    // The peer's binary does not support the cluster's feature level.
+    if nodes[other].supportedLevel < own.level { return true }
+    guard let trusted = own.members[nodes[other].id]?.incarnation else { return false }
+    let theirs = nodes[other].process?.peers?.configuration ?? .zero
+    return trusted != nodes[other].incarnation && own.configuration >= theirs
+  }
+
+  func endStall(_ from: Int, _ to: Int) {
+    guard let until = network[from, to].stalledUntil, until <= now else { return }
+    network[from, to].stalledUntil = nil
+    let waiting = network[from, to].waiting
+    network[from, to].waiting = []
+    for frame in waiting { resend(frame, from, to) }
+  }
+
+  /// Sends a frame that a stall held back.
+  func resend(_ frame: PeerFrame, _ from: Int, _ to: Int) {
+    send(OutboundFrame(to: nodes[to].id, frame: frame), from: nodes[from])
+  }
+}
+
+extension PeerFrame {
+  /// Whether this is a vote or pre-vote request that is not part of a leadership transfer.
+  fileprivate var isCampaign: Bool {
+    guard case .raft(let envelope) = self else { return false }
+    return switch envelope.message {
+    case .preVoteRequest(let request), .voteRequest(let request): !request.isTransfer
+    case _: false
+    }
+  }
+}

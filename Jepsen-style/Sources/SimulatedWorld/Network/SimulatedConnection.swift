@@ -1,0 +1,26 @@
+internal import Determinism
+internal import PeerProtocol
+
+/// The state of a one-way connection between two nodes.
+struct SimulatedConnection {
+  /// Incremented when the connection breaks, so that in-flight calls are dropped.
+  var generation: UInt64 = 0
+  var isUp = true
+  var isPartitioned = false
+  /// The time until which outgoing traffic is held.
+  var stalledUntil: Instant?
+  /// Calls held by a stall. They are reported as unsent if the connection breaks.
+  var waiting: [PeerFrame] = []
+  /// The arrival time of the last in-order frame.
+  var lastArrival = Instant(nanoseconds: 0)
+  /// Whether a disconnect is already scheduled because a call was lost.
+  var isBreaking = false
+}
+
+/// A frame in flight.
+struct Packet {
+  let from: Int
+  let to: Int
+  let generation: UInt64
+  let frame: PeerFrame
+}

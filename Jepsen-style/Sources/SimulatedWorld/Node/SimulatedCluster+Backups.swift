@@ -1,0 +1,81 @@
+internal import Determinism
+internal import Faults
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+
+/// A copy of a node's data directory taken at startup, with its durable state at that time.
+struct DataDirectoryBackup {
+  let files: DirectoryCopy
+  let incarnation: DiskIncarnation
+  let synced: LogPosition
+  let hardState: HardState
+}
+
+// Simulates an operator restoring an old data directory. That loses acknowledged entries and votes,
+// which Raft cannot survive in general. It is therefore only done when the other voters form a
+// majority, have everything that the node acknowledged, and no node can still win a term in which
+// it may have voted.
+extension SimulatedCluster {
+  /// Occasionally copies the node's data directory at startup.
+  func takeBackup(of node: SimulatedNode) {
+    guard parameters.weights.hasOldCopies || parameters.keepsLeader,
+      node.disk.files.allSatisfy({ $0.inode.corruptSectors.isEmpty }),
+      node.backup?.incarnation != node.incarnation || diskRandom.chance(1, in: 3)
+    else { return }
+    node.backup = DataDirectoryBackup(
+      files: node.disk.copy(), incarnation: node.incarnation, synced: node.synced,
+      hardState: node.hardState)
+  }
+
+  /// Stops the node, restores its backup and restarts it. Returns false if there is no backup or
+  /// the rollback would be unsafe.
+  func restoreBackup(_ node: SimulatedNode) -> Bool {
+    guard let backup = node.backup, backup.incarnation == node.incarnation, canRollBack(node) else {
+      return false
+    }
+    crash(node, .process)
+    // Acknowledging a snapshot acknowledges every entry that it covers.
+    let logEnd = max(node.synced, RecoverableDiskContents(node.disk).snapshots.last ?? .origin)
+    note("\(node.id)", "goes back from \(logEnd) to \(backup.synced), \(backup.hardState)")
+    node.disk.replaceFiles(by: backup.files)
+    node.rollBack(to: backup, from: logEnd)
+    schedule(.start(node.nodeIndex), in: diskRandom.span(from: .zero, to: .milliseconds(200)))
+    return true
+  }
+
+  private func canRollBack(_ node: SimulatedNode) -> Bool {
+    guard let leader, leader !== node, let core = leader.process?.replica.state.core,
+      case .leader(let leadership) = core.role, leadership.termStart <= oracle.lastCommitted,
+      let membership = core.membership, possibleMemberships() == [membership],
+      !membership.isJoint, membership.isVoter(node.id), membership.voters.count > 2,
+      !membership.voters.contains(where: mayLeave), !nodes.contains(where: hasUnreliableDisk)
+    else { return false }
+    let known = max(oracle.lastCommitted, node.acknowledged[core.term] ?? .zero)
+    return nodes.allSatisfy { other in
+      if other === node { return true }
+      guard membership.isVoter(other.id) else {
+        // A node that is unaware of its removal could form a majority with a backup from before the
+        // removal.
+        guard !other.considersItselfVoter else { return false }
+        return other.hardState.term >= core.term || !other.hasKnownMembers
+      }
+      return other.process?.view.term == core.term && other.process?.view.leader == leader.id
+        && other.hasDurable(known, for: leader.id, in: core.term)
+    }
+  }
+}
+
+extension SimulatedNode {
+  /// Assumed true for a node that is down, if it ever had a configuration.
+  fileprivate var considersItselfVoter: Bool {
+    guard let core = process?.replica.state.core else { return hasKnownMembers }
+    return [core.membership, core.configurations.at(core.commit)].contains {
+      $0?.isVoter(id) == true
+    }
+  }
+
+  fileprivate var hasKnownMembers: Bool {
+    lastConfiguration != nil || process?.configuration != nil
+  }
+}

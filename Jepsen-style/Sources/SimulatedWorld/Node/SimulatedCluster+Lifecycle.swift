@@ -1,0 +1,231 @@
+internal import Determinism
+internal import Faults
+internal import KeyValueStore
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+internal import WriteAheadLog
+
+// Node startup, recovery, shutdown and crashes.
+extension SimulatedCluster {
+  func start(_ node: SimulatedNode) throws(SimulationViolation) {
+    guard !node.isPermanentlyDown else { return }
+    guard try prepareDisk(node) else {
+      schedule(.start(node.nodeIndex), in: .seconds(1))
+      return
+    }
+    node.runID += 1
+    node.supportedLevel = node.nextSupportedLevel.take() ?? node.supportedLevel
+    node.pausedUntil = nil
+    node.backlog = []
+    guard let (log, recovery, store) = try recover(node) else { return }
+    let shutdown: CleanShutdownRecord?
+    do throws(LogError) { shutdown = try CleanShutdownRecord.take(from: node.disk) } catch {
+      throw SimulationViolation("\(node.id) cannot remove the record of its clean stop: \(error)")
+    }
+    let process = NodeProcess(
+      Replica(
+        settings: replicaSettings(node), recovered: RecoveredRaftState(recovery, after: shutdown),
+        store: store,
+        seed: diskRandom.next(), at: node.clock.local(now)),
+      SimulatedStorageWorker(log, hardState: node.hardState, durable: DurableLogTracker(recovery)),
+      SimulatedSnapshotWorker(node.disk, chunkBytes: parameters.chunkBytes),
+      NodeServices(of: node, in: self))
+    process.damagedSnapshots = recovery.damaged.map(\.index)
+    process.servedBeforeStart = node.served
+    node.process = process
+    node.unresponsiveSince = nil
+    scheduleStaleReads(afterStartOf: node)
+    note("\(node.id)", "starts: \(node.hardState), log \(log.last), \(recovery.notes)")
+    for peer in nodes where peer !== node { redial(node.nodeIndex, peer.nodeIndex) }
+    takeBackup(of: node)
+    for position in recovery.damaged.prefix(1) { enqueue(.snapshotDamaged(position), to: node) }
+    if parameters.services > 0 { startServiceAddressGuard(node) }
+    enqueue(.timePassed, to: node)
+  }
+
+  private func recover(
+    _ node: SimulatedNode
+  ) throws(SimulationViolation) -> (WriteAheadLog<SimulatedDisk>, Recovery, Store)? {
+    let openResult: LogOpenResult<SimulatedDisk>
+    var state: Result<Store, SnapshotError>?
+    do throws(LogError) {
+      openResult = try WriteAheadLog.open(
+        node.disk, logOptions, renewal: newIncarnation()
+      ) { reader throws(LogError) in
+        state = try SnapshotLoader.read(&reader)
+      }
+    } catch {
+      guard case .diskFull = error else {
+        throw SimulationViolation("\(node.id) cannot recover from a crash: \(error)")
+      }
+      // Retry later: the full-disk fault ends by itself.
+      schedule(.start(node.nodeIndex), in: .milliseconds(500))
+      return nil
+    }
+    guard case .opened(let log, let recovery) = openResult else {
+      throw SimulationViolation("\(node.id): a formatted disk is empty after a crash")
+    }
+    node.incarnation = recovery.identity.incarnation
+    try checkRecovery(node, log, recovery)
+    guard let snapshot = recovery.snapshot else { return (log, recovery, Store()) }
+    guard case .success(let store)? = state else {
+      throw SimulationViolation(
+        "\(node.id): the snapshot \(snapshot.path) cannot be loaded: \(String(describing: state))")
+    }
+    return (log, recovery, store)
+  }
+
+  /// Checks that a crash lost no synced log entries or hard state (pitfalls 2 and 4).
+  private func checkRecovery(
+    _ node: SimulatedNode, _ log: WriteAheadLog<SimulatedDisk>, _ recovery: Recovery
+  ) throws(SimulationViolation) {
+    guard node.preservesSyncedEntries(log.last) else {
+      throw SimulationViolation(
+        "\(node.id) had synced \(node.synced), after the crash its log ends at \(log.last)")
+    }
+    let hardState = recovery.ballot
+    guard
+      hardState.term > node.hardState.term || hardState == node.hardState
+        || (hardState.term == node.hardState.term && node.hardState.vote == nil)
+    else {
+      throw SimulationViolation(
+        "\(node.id) had saved \(node.hardState), the crash left \(recovery.ballot)")
+    }
+    node.recordRecovery(log.last, hardState)
+  }
+
+  // An operator may change this setting at any restart.
+  private func offersLeaseReads() -> Bool {
+    switch parameters.leaseReads {
+    case .none: false
+    case .all: true
+    case .some: diskRandom.chance(2, in: 3)
+    }
+  }
+
+  private func replicaSettings(_ node: SimulatedNode) -> ReplicaSettings {
+    var settings = ReplicaSettings(
+      id: node.id, incarnation: node.incarnation, cluster: cluster,
+      consensus: self.settings.with(leaseReads: offersLeaseReads()), pid: UInt32(node.nodeIndex),
+      clientAddress: "\(node.id):2", peerAddress: "\(node.id):1",
+      virtualAddress: isWitness(node) ? nil : "10.0.0.1:1")
+    settings.isWitness = isWitness(node)
+    if let terms = node.terms, !settings.isWitness { settings.addressTerms = terms }
+    settings.servesAddresses = parameters.services > 0 && !settings.isWitness
+    settings.limits.minSnapshotBytes = 1 << 20
+    settings.limits.minIdleBytes = 1 << 10
+    settings.limits.minShutdownSnapshotBytes = 1 << 10
+    settings.limits.minSnapshotEntries = parameters.markEntries
+    settings.limits.chunkBytes = parameters.chunkBytes
+    // A small work budget defers entries to later steps and moves most transactions to another
+    // thread.
+    if parameters.tailBytes == 0 { settings.limits.workPerStep = 3 }
+    return settings
+  }
+
+  /// Crashes the process, interrupting any storage work in progress.
+  func crash(_ node: SimulatedNode, _ crashKind: CrashKind) {
+    node.pendingCrash = nil
+    guard let process = node.process else {
+      if crashKind == .power { node.lostPower = true }
+      return
+    }
+    statistics.faults.add(crashKind == .power ? .powerLoss : .kill)
+    note("\(node.id)", "dies: \(crashKind)")
+    // In-flight jobs run until the disk crashes. Their results are discarded.
+    if let job = process.spareSegmentJob, diskRandom.chance(1, in: 2) {
+      // Preparing a spare segment takes about six disk operations.
+      node.disk.crash(after: Int(diskRandom.below(8)))
+      try? job.carryOut(on: node.disk)
+    }
+    if !node.disk.isDown { node.disk.crash(after: Int(diskRandom.below(24))) }
+    if diskRandom.chance(1, in: 2) { crashSnapshots(process) }
+    finishStorage(node, process)
+    crashSnapshots(process)
+    node.disk.crash()
+    node.lostPower = node.lostPower || crashKind == .power
+    removeProcess(node, crashKind)
+  }
+
+  // In-flight writes may become durable before the exit, without the replica being notified.
+  private func finishStorage(_ node: SimulatedNode, _ process: NodeProcess) {
+    if process.storage.isBusy {
+      _ = process.storage.complete()
+      node.synced = process.storage.synced
+      node.hardState = process.storage.hardState ?? node.hardState
+    }
+    node.recordInterruptedOverwrite(process.storage.replacing)
+  }
+
+  private func crashSnapshots(_ process: NodeProcess) {
+    for queue in SimulatedSnapshotWorker.JobQueue.allCases where process.snapshots.isBusy(queue) {
+      _ = process.snapshots.complete(queue)
+    }
+  }
+
+  /// Cleans up after a process exits: releases its addresses and closes its connections.
+  func removeProcess(_ node: SimulatedNode, _ crashKind: CrashKind = .process) {
+    node.lastConfiguration = node.process.flatMap(IndexedMembership.init) ?? node.lastConfiguration
+    node.process = nil
+    node.unresponsiveSince = node.unresponsiveSince ?? now
+    node.runID += 1
+    node.pausedUntil = nil
+    node.backlog = []
+    releaseOrphanedAddress(at: node, by: crashKind)
+    if parameters.services > 0 { releaseOrphanedServiceAddresses(at: node, by: crashKind) }
+    for peer in nodes where peer !== node {
+      disconnect(node.nodeIndex, peer.nodeIndex, reset: true)
+      disconnect(peer.nodeIndex, node.nodeIndex, reset: true)
+    }
+    disconnectClients(node.nodeIndex)
+  }
+
+  /// Completes a graceful shutdown, after the replica has transferred leadership and responded to
+  /// all requests.
+  func handleCleanStop(_ node: SimulatedNode) {
+    note("\(node.id)", "has stopped")
+    if let process = node.process {
+      finishStorage(node, process)
+      // Without the record, the next start is like one after a crash.
+      try? process.replica.cleanShutdown?.write(to: node.disk)
+      if let (snapshot, view) = process.replica.shutdownSnapshot {
+        writeFinalSnapshot(snapshot, view, on: node)
+      }
+    }
+    node.disk.crash()
+    removeProcess(node)
+    // The scheduled restart may have fired while the node was suspended, and nothing else restarts
+    // nodes after the safety phase.
+    if !isSafetyPhase, !node.isPermanentlyDown {
+      schedule(.start(node.nodeIndex), in: settings.electionLeast)
+    }
+  }
+
+  // Best effort: if the snapshot fails or is lost, recovery replays the log.
+  private func writeFinalSnapshot(
+    _ snapshot: SnapshotDescriptor, _ view: StoreView, on node: SimulatedNode
+  ) {
+    do throws(LogError) {
+      var writer = try SnapshotWriter(node.disk, snapshot)
+      for chunk in SnapshotEncoder(view) { try writer.append(chunk[...]) }
+      _ = try writer.finish()
+      note("\(node.id)", "leaves a snapshot at \(snapshot.position)")
+    } catch {
+      note("\(node.id)", "leaves no snapshot: \(error)")
+    }
+  }
+
+  func resume(_ node: SimulatedNode) {
+    guard let until = node.pausedUntil, until <= now else { return }
+    note("\(node.id)", "thaws")
+    node.unresponsiveSince = nil
+    node.pausedUntil = nil
+    let missed = node.backlog
+    node.backlog = []
+    node.process?.timerAt = .distantFuture
+    for event in missed { eventQueue.add(event, at: now) }
+    enqueue(.timePassed, to: node)
+  }
+}

@@ -1,0 +1,121 @@
+internal import Determinism
+internal import Faults
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+internal import WriteAheadLog
+
+// Storage and snapshot jobs start when their worker is idle and finish after a random delay.
+extension SimulatedCluster {
+  func beginStorage(_ node: SimulatedNode) {
+    guard let process = node.process, process.storage.begin() else { return }
+    eventQueue.add(.storageDone(node.nodeIndex, runID: node.runID), at: diskTime(node))
+  }
+
+  private func diskTime(_ node: SimulatedNode) -> Instant {
+    let mean = parameters.syncMean.nanoseconds
+    var span = mean / 2 + diskRandom.below(mean + 1)
+    if diskRandom.chance(1, in: 200) { span *= 20 }
+    return max(now, node.stalledUntil) + .nanoseconds(span)
+  }
+
+  /// Injects the node's pending crash, if any, and returns whether it did.
+  private func crashIfPending(_ node: SimulatedNode) -> Bool {
+    guard let crashKind = node.pendingCrash else { return false }
+    crash(node, crashKind)
+    schedule(.start(node.nodeIndex), in: diskRandom.span(from: .zero, to: .seconds(2)))
+    return true
+  }
+
+  func storageDone(_ node: SimulatedNode) throws(SimulationViolation) {
+    if crashIfPending(node) { return }
+    guard let process = node.process else { return }
+    let wasFull = process.storage.isFull
+    for response in process.storage.complete() { enqueue(response, to: node) }
+    node.synced = process.storage.synced
+    node.hardState = process.storage.hardState ?? node.hardState
+    if let error = process.storage.error {
+      // As in production, a fatal log error ends the process once the event loop has handled the
+      // earlier inputs.
+      try runIteration(node)
+      note("\(node.id)", "ends: \(error)")
+      node.disk.crash()
+      node.recordInterruptedOverwrite(process.storage.replacing)
+      removeProcess(node)
+      schedule(.start(node.nodeIndex), in: .milliseconds(200))
+      return
+    }
+    if let job = process.storage.nextSpareSegmentJob() {
+      process.spareSegmentJob = job
+      eventQueue.add(.spareSegmentDone(node.nodeIndex, runID: node.runID, job), at: diskTime(node))
+    }
+    if process.storage.isFull {
+      if !wasFull { statistics.faults.add(.fullDisk) }
+      _ = process.storage.begin()
+      schedule(.storageDone(node.nodeIndex, runID: node.runID), in: .milliseconds(50))
+    } else {
+      beginStorage(node)
+    }
+  }
+
+  func spareSegmentDone(_ node: SimulatedNode, _ job: SpareSegmentJob) {
+    if crashIfPending(node) { return }
+    let isDone = (try? job.carryOut(on: node.disk)) != nil
+    node.process?.spareSegmentJob = nil
+    node.process?.storage.submit(.spareJobFinished(job, isDone: isDone))
+    beginStorage(node)
+  }
+
+  func beginSnapshot(_ node: SimulatedNode, _ queue: SimulatedSnapshotWorker.JobQueue) {
+    let startTime = max(now, node.stalledUntil)
+    let factor = isSafetyPhase ? parameters.snapshotFactors[node.nodeIndex] : 1
+    let span = min(diskTime(node).since(startTime) * factor, .seconds(2))
+    eventQueue.add(.snapshotDone(node.nodeIndex, runID: node.runID, queue), at: startTime + span)
+  }
+
+  func snapshotDone(_ node: SimulatedNode, _ queue: SimulatedSnapshotWorker.JobQueue)
+    throws(SimulationViolation)
+  {
+    guard let process = node.process, process.snapshots.isBusy(queue) else { return }
+    let (outcome, next) = process.snapshots.complete(queue)
+    for input in outcome.inputs {
+      if case .logRead(let readRequest, let entries) = input {
+        try check(readRequest, entries, of: node)
+      }
+      enqueue(input, to: node)
+    }
+    if outcome.isDiskFull {
+      process.storage.submit(.freeSpace)
+      beginStorage(node)
+    }
+    if let (file, input) = outcome.adopted {
+      process.storage.submit(.adopt(file, then: input))
+      beginStorage(node)
+    }
+    if let next { beginSnapshot(node, next) }
+  }
+
+  /// Checks that a log read returns only the requested entries, and no superseded ones that remain
+  /// in the files.
+  private func check(
+    _ readRequest: LogReadRequest, _ entries: [Entry], of node: SimulatedNode
+  ) throws(SimulationViolation) {
+    var wanted = readRequest.positions[...]
+    for entry in entries {
+      wanted = wanted.drop { $0.index < entry.index }
+      guard wanted.first == entry.position else {
+        throw SimulationViolation("\(node.id) reads \(entry.position) back, which nobody asked for")
+      }
+    }
+    count(readRequest, entries)
+  }
+
+  private func count(_ readRequest: LogReadRequest, _ entries: [Entry]) {
+    if entries.isEmpty { statistics.vainRecalls += 1 }
+    switch readRequest.purpose {
+    case .replication: statistics.recalledToReplicate += entries.count
+    case .repair: statistics.recalledToRepair += entries.count
+    case .application: statistics.recalledToApply += entries.count
+    }
+  }
+}

@@ -1,0 +1,57 @@
+internal import ClientProtocol
+internal import Determinism
+internal import Faults
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+internal import WriteAheadLog
+
+// Simulates a rolling upgrade from the first release (docs/guides/UPGRADING.md): nodes restart one
+// by one with the new binary, then an operator raises the feature level.
+extension SimulatedCluster {
+  var initialLevel: FeatureLevel { parameters.levels == .newest ? .newest : .first }
+
+  /// The entries that each founder's log starts with.
+  var initialEntries: [Entry] { WriteAheadLog<SimulatedDisk>.founding(genesis, initialLevel) }
+
+  /// The interval between upgrade steps, chosen so that the upgrade ends around the middle of the
+  /// run.
+  var upgradePause: TimeSpan {
+    .milliseconds(parameters.safety.milliseconds / UInt64(2 * parameters.nodes + 4))
+  }
+
+  func upgradeNext() {
+    guard isSafetyPhase, !isLevelRaised else { return }
+    schedule(.upgrade, in: upgradePause)
+    guard
+      let old = nodes.first(where: { $0.supportedLevel < .newest && $0.nextSupportedLevel == nil })
+    else {
+      // The request is rejected while any node is down or runs the old binary, so it is retried.
+      // The first release does not support it at all.
+      if let leader, leader.supportedLevel == .newest {
+        _ = sendOperatorRequest(leader, .raiseLevel(to: nil))
+      }
+      return
+    }
+    upgrade(old)
+  }
+
+  func upgrade(_ old: SimulatedNode) {
+    note("!!", "\(old.id) gets the new program")
+    old.nextSupportedLevel = .newest
+    guard old.isUp, old.pausedUntil == nil else { return }
+    enqueue(.stop, to: old)
+    schedule(.start(old.nodeIndex), in: settings.electionMost * 3)
+  }
+
+  /// Checks that a node's binary supports the feature level that has taken effect on it.
+  func checkLevel(_ level: FeatureLevel, at node: SimulatedNode) throws(SimulationViolation) {
+    guard level <= node.supportedLevel else {
+      throw SimulationViolation(
+        "\(node.id) is on \(level), and its program knows \(node.supportedLevel) at most")
+    }
+    guard initialLevel < level, !isLevelRaised else { return }
+    isLevelRaised = true
+    statistics.raised += 1
+  }
+}

@@ -1,0 +1,90 @@
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+internal import WriteAheadLog
+
+/// Simulates a process's storage thread around the production log writer. Tasks that arrive during
+/// a sync are batched into the next one.
+final class SimulatedStorageWorker {
+  private var writer: StorageExecutor<SimulatedDisk>
+  private var queued: [StorageTask] = []
+  private var inProgress: [StorageTask] = []
+  private(set) var isBusy = false
+  /// Log writes that were submitted but are not yet durable.
+  private var writes: [LogWrite] = []
+  /// The sequence number of the last write recorded in `durable`.
+  private var lastTrackedSequence: UInt64 = 0
+  /// The hard state that is known to be durable.
+  private(set) var hardState: HardState?
+  /// The entries that are known to be durable, for invariant checks.
+  private(set) var durable: DurableLogTracker
+
+  init(_ log: WriteAheadLog<SimulatedDisk>, hardState: HardState?, durable: DurableLogTracker) {
+    writer = StorageExecutor(log)
+    self.durable = durable
+    self.hardState = hardState
+  }
+
+  var isFull: Bool { writer.isFull }
+  /// The fatal storage error, if any.
+  var error: LogError? { writer.failure }
+  /// The last durable log position.
+  var synced: LogPosition { writer.durable }
+  /// The newest snapshot on the disk.
+  var snapshot: LogPosition? { writer.snapshot }
+
+  /// The lowest index written since the last sync. From there, recovery may find old or new
+  /// entries.
+  var replacing: LogIndex? {
+    // A failed write may have been partially applied.
+    let startedCount =
+      writes.prefix { $0.sequence <= writer.appended }.count + (error == nil ? 0 : 1)
+    return writes.prefix(startedCount).map(\.change.first).min()
+  }
+
+  func submit(_ task: StorageTask) { queued.append(task) }
+
+  /// Starts a batch of all queued tasks. Returns false if there is no work or a batch is in
+  /// progress.
+  func begin() -> Bool {
+    guard !isBusy, !queued.isEmpty || isFull else { return false }
+    inProgress = queued
+    queued = []
+    isBusy = true
+    return true
+  }
+
+  /// Performs the current batch and returns the inputs for the replica. If `error` is set
+  /// afterwards, the process must exit.
+  func complete() -> [ReplicaInput] {
+    isBusy = false
+    for case .job(.log(let write)) in inProgress { writes.append(write) }
+    let responses = writer.perform(inProgress)
+    inProgress = []
+    for case .hardStateSaved(let saved) in responses { hardState = saved }
+    for write in writes
+    where write.sequence > lastTrackedSequence && write.sequence <= writer.appended {
+      durable.recordWrite(write.change)
+      lastTrackedSequence = write.sequence
+    }
+    if writer.synced == writer.appended {
+      durable.recordSync()
+      writes.removeAll { $0.sequence <= writer.synced }
+    }
+    return responses
+  }
+
+  /// A spare segment to prepare in the background, if one is needed.
+  func nextSpareSegmentJob() -> SpareSegmentJob? { writer.nextSpareJob() }
+}
+
+extension LogWrite.Change {
+  /// The first log index that this change overwrites or appends.
+  fileprivate var first: LogIndex {
+    switch self {
+    case .append(let entries): entries.first?.index ?? LogIndex(.max)
+    case .fill: LogIndex(.max)
+    case .reset: .zero
+    }
+  }
+}

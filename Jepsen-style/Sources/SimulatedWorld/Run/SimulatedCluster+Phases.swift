@@ -1,0 +1,308 @@
+internal import ClientProtocol
+internal import Determinism
+internal import Faults
+internal import Histories
+internal import KeyValueStore
+internal import Properties
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+
+// A run has a safety phase, with clients and faults, and a liveness phase, in which only a random
+// quorum is healed and must make progress.
+extension SimulatedCluster {
+  func runSafetyPhase() throws(SimulationViolation) {
+    try run(until: now + parameters.safety)
+    isSafetyPhase = false
+    safetyEnded = now
+  }
+
+  /// Requires a leader, a successful write and convergence, allowing ten election timeouts without
+  /// progress. Then checks the client histories.
+  func runLivenessPhase() throws(SimulationViolation) {
+    var quorum = try healQuorum()
+    if !canElect(quorum) {
+      statistics.reinforced += 1
+      quorum = try restartRemainingNodes()
+    }
+    // A node with corrupt entries needs time to query its peers for them.
+    if !canElect(quorum) { try run(until: now + timeout) { self.canElect(quorum) } }
+    guard canElect(quorum) else {
+      note("!!", "blocked" + quorum.map { "\n  " + describe($0) }.joined())
+      statistics.blocked += 1
+      return try checkHistories()
+    }
+    let probe = makeProbe()
+    try requireEventually("no write", of: &quorum) { (subset, end) throws(SimulationViolation) in
+      try self.write(probe, end, subset)
+    }
+    try requireEventually("no convergence", of: &quorum) {
+      (subset, end) throws(SimulationViolation) in
+      try self.run(until: end) { self.areClientsIdle && self.difference(among: subset) == nil }
+      return self.difference(among: subset) == nil
+    }
+    try requireEventually("nobody has the address", of: &quorum) {
+      (_, end) throws(SimulationViolation) in
+      try self.run(until: end + Self.gracePeriod) { self.isAddressSettled }
+      return self.isAddressSettled
+    }
+    try healServices()
+    try requireServiceAddressesSettled(of: &quorum)
+    if try interruptMove() { try requireServiceAddressesSettled(of: &quorum) }
+    try checkAddressesAreStable()
+    moveWatchersToMembers()
+    try requireEventually("a watch is not told everything", of: &quorum) {
+      (_, end) throws(SimulationViolation) in
+      try self.run(until: end) { self.areWatchersCaughtUp }
+      return self.areWatchersCaughtUp
+    }
+    try requireEventually("a request leaves something behind", of: &quorum) {
+      (subset, end) throws(SimulationViolation) in
+      // The last client requests may still be pending.
+      try self.run(until: end + Self.gracePeriod) { self.leakedRequests(at: subset) == nil }
+      if let leaked = self.leakedRequests(at: subset) { self.note("!!", leaked) }
+      return self.leakedRequests(at: subset) == nil
+    }
+    try checkLeasesExpire()
+    try readAllKeys(probe, quorum)
+    try checkHistories()
+  }
+
+  private func requireServiceAddressesSettled(of quorum: inout [SimulatedNode])
+    throws(SimulationViolation)
+  {
+    try requireEventually("a service address has no holder", of: &quorum) {
+      (_, end) throws(SimulationViolation) in
+      try self.run(until: end + Self.gracePeriod) { self.areServicesSettled }
+      if !self.areServicesSettled { self.traceServiceAddresses() }
+      return self.areServicesSettled
+    }
+  }
+
+  /// Adds a probe client, which contacts only the node that it is pointed at, and returns its
+  /// index.
+  func makeProbe() -> Int {
+    let probe = clients.count
+    clients.append(SimulatedClient(probe, parameters, &clientRandom))
+    clients[probe].isProbe = true
+    return probe
+  }
+
+  private func requireEventually(
+    _ message: String, of quorum: inout [SimulatedNode],
+    _ attempt: ([SimulatedNode], Instant) throws(SimulationViolation) -> Bool
+  ) throws(SimulationViolation) {
+    if try succeeds(among: quorum, attempt) { return }
+    if lostMajorityToReconfiguration(quorum) || hasLostMembership(quorum) {
+      statistics.reinforced += 1
+      quorum = try restartRemainingNodes()
+      if try succeeds(among: quorum, attempt) { return }
+    }
+    throw SimulationViolation(
+      "liveness: \(message) within \(timeout.milliseconds) ms among \(quorum.map(\.id)): "
+        + (difference(among: quorum) ?? "they are equal")
+        + quorum.map { "\n  " + describe($0) }.joined())
+  }
+
+  // Retries while logs grow or entries are applied, since catching up can be slow. Fails after ten
+  // election timeouts without progress.
+  func succeeds(
+    among quorum: [SimulatedNode],
+    _ attempt: ([SimulatedNode], Instant) throws(SimulationViolation) -> Bool
+  ) throws(SimulationViolation) -> Bool {
+    var progress = -1
+    for _ in 0..<Self.attempts {
+      if try attempt(quorum, now + timeout) { return true }
+      let moved = progressOf(quorum)
+      guard moved > progress else { return false }
+      progress = moved
+    }
+    return false
+  }
+
+  /// A number that increases whenever any of the nodes appends or applies entries.
+  func progressOf(_ subset: [SimulatedNode]) -> Int {
+    subset.reduce(oracle.written.count) {
+      $0 + Int($1.process?.view.applied.number ?? 0) + Int($1.logEnd.index.number)
+    }
+  }
+
+  // A membership change in flight when the quorum was chosen can legitimately turn it into a
+  // minority, by removing a healthy voter or promoting a learner that has since crashed.
+  private func lostMajorityToReconfiguration(_ quorum: [SimulatedNode]) -> Bool {
+    guard crashedPromotableLearner || membershipRequests.contains(where: { safetyEnded < $0.until })
+    else {
+      return false
+    }
+    return !possibleMemberships().allSatisfy { isQuorum(quorum, of: $0) }
+  }
+
+  // A node that was stopping when the quorum was chosen only detects corruption at restart. It
+  // cannot vote without its configuration entry (see `canElect`).
+  private func hasLostMembership(_ quorum: [SimulatedNode]) -> Bool {
+    !canElect(quorum)
+      && quorum.compactMap(\.process).contains {
+        $0.view.hasCorruptEntries && $0.replica.state.core.membership == nil
+      }
+  }
+
+  // Non-members do not have to converge.
+  func difference(among quorum: [SimulatedNode]) -> String? {
+    guard let membership else { return "nobody knows who belongs to the cluster" }
+    return convergenceProblem(of: quorum.filter { membership.members[$0.id] != nil })
+  }
+
+  var timeout: TimeSpan { settings.electionMost * 10 }
+  static var attempts: Int { 40 }
+  // Allows time for a previous holder's kernel address lifetime to expire.
+  private static var gracePeriod: TimeSpan { .seconds(5) }
+
+  var areClientsIdle: Bool { clients.allSatisfy { $0.operation == nil } }
+
+  /// Heals a random set of nodes that is a quorum in every possible configuration, and stops the
+  /// rest. Nodes whose disks must be replaced are excluded.
+  private func healQuorum() throws(SimulationViolation) -> [SimulatedNode] {
+    // An ignored sync is harmless unless the machine also lost power.
+    let candidates = nodes.filter {
+      !$0.mustReplaceDisk && !($0.lostPower && $0.disk.hasIgnoredSync)
+    }
+    guard let quorum = randomQuorum(from: candidates) else {
+      throw SimulationViolation(
+        "no quorum is left of \(describeVoters(possibleMemberships()))"
+          + nodes.map { "\n  " + describe($0) }.joined())
+    }
+    note("!!", "heals \(quorum.map(\.id)) for good; the others stay dead")
+    let memberships = possibleMemberships()
+    for node in nodes where !quorum.contains(where: { $0 === node }) {
+      crashedPromotableLearner =
+        crashedPromotableLearner
+        || (node.isUp && memberships.contains { $0.isBecomingVoter(node.id) })
+      crash(node, .power)
+      node.isPermanentlyDown = true
+    }
+    try heal(quorum)
+    return quorum
+  }
+
+  /// Ends all faults on and between these nodes.
+  func heal(_ subset: [SimulatedNode]) throws(SimulationViolation) {
+    network.healPermanently()
+    for node in subset {
+      try heal(node)
+      for peer in subset where peer !== node { restore(node.nodeIndex, peer.nodeIndex) }
+    }
+    for index in clients.indices { clients[index].leaderHint = nil }
+    try runReadyNodes()
+  }
+
+  private func heal(_ node: SimulatedNode) throws(SimulationViolation) {
+    node.disk.capacity = .max
+    node.disk.ignoresSyncs = false
+    node.disk.failsNextSync = false
+    node.disk.failsNextWrite = false
+    node.stalledUntil = now
+    memoryRestored(node)
+    if let snapshots = node.process?.snapshots {
+      // Reschedule slow snapshot jobs at normal disk speed.
+      for lane in SimulatedSnapshotWorker.JobQueue.allCases where snapshots.isBusy(lane) {
+        beginSnapshot(node, lane)
+      }
+    }
+    node.pendingCrash = nil
+    if node.pausedUntil != nil {
+      node.pausedUntil = now
+      resume(node)
+    }
+    if !node.isUp { try start(node) }
+    // The node was not a member when the feature level was raised, and peers reject it until it is
+    // upgraded.
+    if isLevelRaised, node.supportedLevel < .newest { upgrade(node) }
+  }
+
+  private func restartRemainingNodes() throws(SimulationViolation) -> [SimulatedNode] {
+    note("!!", "nobody can be elected without the others: they come back")
+    for node in nodes where node.isPermanentlyDown {
+      node.isPermanentlyDown = false
+      try heal(node)
+    }
+    try runReadyNodes()
+    return nodes.filter(\.isUp)
+  }
+
+  // Flushes stalled frames, and resets a stream that has lost a call without waiting for its
+  // timeout.
+  private func restore(_ from: Int, _ to: Int) {
+    if network[from, to].isBreaking { disconnect(from, to, reset: true) }
+    let waiting = network[from, to].waiting
+    network[from, to].waiting = []
+    for frame in waiting { resend(frame, from, to) }
+    redial(from, to)
+  }
+
+  /// Tries a probe write on each node in turn until one is acknowledged or the deadline passes.
+  func write(
+    _ probe: Int, _ deadline: Instant, _ quorum: [SimulatedNode]
+  ) throws(SimulationViolation) -> Bool {
+    while now < deadline {
+      if clients[probe].operation == nil {
+        let task = SimulatedClient.OperationKind.write(key: 0, value: newValue())
+        begin(task, client: probe)
+        recordInvocation(task, client: probe)
+        let members = quorum.filter { membership?.members[$0.id] != nil }
+        let targets = members.isEmpty ? quorum : members
+        clients[probe].leaderHint = targets[Int(nextValue) % targets.count].nodeIndex
+        sendAttempt(probe)
+      }
+      let before = statistics.answered
+      try run(until: deadline) { self.clients[probe].operation == nil }
+      if clients[probe].operation == nil, statistics.answered > before { return true }
+    }
+    return false
+  }
+
+  // Adds a final read of every key to the history, so that lost writes are detected.
+  private func readAllKeys(_ probe: Int, _ quorum: [SimulatedNode]) throws(SimulationViolation) {
+    for key in 0..<parameters.keys {
+      let task = SimulatedClient.OperationKind.read(key: key)
+      begin(task, client: probe)
+      recordInvocation(task, client: probe)
+      clients[probe].leaderHint = quorum[Int(key) % quorum.count].nodeIndex
+      sendAttempt(probe)
+      // Allow for the client's whole retry period plus its last attempt.
+      try run(until: now + parameters.clientTimeout * 6) { self.clients[probe].operation == nil }
+      guard clients[probe].operation == nil else {
+        throw SimulationViolation("liveness: no answer to \(task) among \(quorum.map(\.id))")
+      }
+    }
+  }
+
+  private func checkHistories() throws(SimulationViolation) {
+    for (recorder, property) in [(registers, ConsistencyProperty.register), (lists, .listAppend)]
+    where !recorder.events.isEmpty {
+      switch Properties.check(recorder.history, as: property, budget: Self.budget) {
+      case .holds: break
+      case .violated(let property, let report):
+        throw SimulationViolation("\(property.rawValue): \(report)")
+      case .undecided(let property, let reason):
+        throw SimulationViolation("\(property.rawValue) was not decided: \(reason)")
+      case .unreadable(let reason):
+        throw SimulationViolation("the history cannot be judged: \(reason)")
+      }
+    }
+  }
+
+  private static var budget: LinearizabilityBudget {
+    LinearizabilityBudget(steps: 50_000_000, configurations: 100_000)
+  }
+}
+
+extension Membership {
+  /// Whether the node is a learner that will be promoted once it has caught up.
+  func isBecomingVoter(_ id: NodeID) -> Bool {
+    guard let member = members[id], !isVoter(id) else { return false }
+    return switch member.prospect {
+    case .trial, .promotion: true
+    case .none, .leaving: false
+    }
+  }
+}

@@ -1,0 +1,137 @@
+internal import ClientProtocol
+internal import Determinism
+internal import Faults
+internal import RaftCore
+internal import RaftTypes
+
+// Checks that one leader brings every reachable voter up to date. Elections are disabled, because
+// they reset replication progress and would hide a stuck follower.
+extension SimulatedCluster {
+  func runStableLeaderPhase() throws(SimulationViolation) {
+    guard parameters.keepsLeader else { return }
+    note("!!", "heals everybody; the leader has to bring them into step")
+    try heal(nodes)
+    guard try waitForConvergence() else { return }
+    mayCampaign = false
+    defer { mayCampaign = true }
+    let probe = makeProbe()
+    if nodes.shuffled(&diskRandom).contains(where: restoreBackup) {
+      statistics.faults.add(.oldCopy)
+    }
+    for _ in 0...diskRandom.below(5) { try writeUnderStableLeader(probe) }
+    // The reported fault tolerance must also hold while some nodes are still catching up.
+    guard diskRandom.chance(1, in: 2) else { return try checkReportedFaultTolerance(probe) }
+    guard try waitForConvergence() else { return }
+    statistics.offices += 1
+    try checkReportedFaultTolerance(probe)
+  }
+
+  private func writeUnderStableLeader(_ probe: Int) throws(SimulationViolation) {
+    guard let leader, let term = leader.process?.view.term else { return }
+    // A connection may have to be made first, which takes longer than some elections.
+    let isWritten = try succeeds(among: nodes.filter(\.isUp)) {
+      (liveNodes, end) throws(SimulationViolation) in
+      try self.write(probe, end, liveNodes)
+    }
+    if isWritten { return }
+    guard self.leader === leader, leader.process?.view.term == term else { return }
+    throw SimulationViolation(
+      "in office: \(leader.id) leads \(term), and nothing is written" + nodeDescriptions)
+  }
+
+  /// Returns whether all running nodes converge. A stall under one leader is a violation. A missing
+  /// leader is left to the liveness phase.
+  private func waitForConvergence() throws(SimulationViolation) -> Bool {
+    var progress = -1
+    for _ in 0..<Self.attempts {
+      let term = leader?.process?.view.term
+      try run(until: now + timeout) { self.hasConverged }
+      if hasConverged { return true }
+      let moved = progressOf(nodes)
+      if moved > progress {
+        progress = moved
+        continue
+      }
+      guard let leader, leader.process?.view.term == term else { return false }
+      throw SimulationViolation(
+        "in office: \(leader.id) leads on and does not bring everybody into step: "
+          + (difference(among: nodes.filter(\.isUp)) ?? "they are equal") + nodeDescriptions)
+    }
+    return false
+  }
+
+  private var hasConverged: Bool {
+    // Do the cheap checks first.
+    guard leader != nil, let membership,
+      nodes.allSatisfy({ node in
+        node.process.map {
+          $0.view.applied == oracle.lastCommitted || membership.members[node.id] == nil
+        }
+          ?? true
+      })
+    else { return false }
+    return difference(among: nodes.filter(\.isUp)) == nil
+  }
+
+  /// One diagnostic line per node.
+  private var nodeDescriptions: String { nodes.map { "\n  " + describe($0) }.joined() }
+
+  // MARK: Reported fault tolerance
+
+  /// Crashes as many voters as the cluster status reports it can lose, and checks that writes still
+  /// succeed.
+  private func checkReportedFaultTolerance(_ probe: Int) throws(SimulationViolation) {
+    mayCampaign = true
+    guard !isChangingMembers, let target = nodes.filter(\.isUp).shuffled(&diskRandom).first,
+      let membership
+    else { return }
+    lastStatus = nil
+    _ = sendOperatorRequest(target, .clusterStatus)
+    try run(until: now + .seconds(2)) { self.lastStatus != nil }
+    guard let status = lastStatus, status.canLose > 0, !isChangingMembers else { return }
+    let voters = nodes.filter { $0.isUp && membership.isVoter($0.id) }
+    let lost = Array(voters.shuffled(&diskRandom).prefix(status.canLose))
+    note("!!", "\(target.id) says that \(status.canLose) may fail: \(lost.map(\.id)) do")
+    for node in lost {
+      crash(node, .power)
+      node.isPermanentlyDown = true
+    }
+    statistics.promisesTried += 1
+    let isWritten = try succeeds(among: nodes.filter(\.isUp)) {
+      (liveNodes, end) throws(SimulationViolation) in
+      try self.write(probe, end, liveNodes)
+    }
+    guard isWritten else {
+      throw SimulationViolation(
+        "status: \(target.id) said that \(status.canLose) more may fail; without "
+          + "\(lost.map(\.id)) nothing is written" + nodeDescriptions)
+    }
+    if diskRandom.chance(1, in: 2) { try demoteLiveVoter(probe) }
+    for node in lost { node.isPermanentlyDown = false }
+    try heal(nodes)
+  }
+
+  /// Demotes a live voter when the cluster cannot lose any more. Writes must still succeed, whether
+  /// or not the change is accepted.
+  private func demoteLiveVoter(_ probe: Int) throws(SimulationViolation) {
+    guard let leader, let voters = membership?.voters.filter({ node($0).isUp }), !voters.isEmpty
+    else { return }
+    let victim = voters.pick(&diskRandom)
+    requestChange(.demote(victim), of: leader)
+    try run(until: now + settings.electionMost * 2)
+    if membership?.isVoter(victim) == true { statistics.demotionsRejected += 1 }
+    let isWritten = try succeeds(among: nodes.filter(\.isUp)) {
+      (liveNodes, end) throws(SimulationViolation) in
+      try self.write(probe, end, liveNodes)
+    }
+    guard isWritten else {
+      throw SimulationViolation(
+        "membership: nothing is written after demoting \(victim)" + nodeDescriptions)
+    }
+  }
+
+  private var isChangingMembers: Bool {
+    membershipRequests.contains { now < $0.until } || possibleMemberships().contains { $0.isJoint }
+      || possibleMemberships().count > 1
+  }
+}

@@ -1,0 +1,269 @@
+internal import ClientProtocol
+internal import Determinism
+internal import Faults
+internal import Histories
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+internal import Replica
+internal import VirtualIP
+internal import WriteAheadLog
+
+/// A whole cluster with its network, disks, clocks, addresses and clients, simulated on one thread
+/// in virtual time.
+///
+/// All activity is driven by the event queue, and all randomness derives from one seed. The
+/// services, replica, log, store and protocol are production code.
+final class SimulatedCluster {
+  let parameters: SwarmConfiguration
+  var reduction = SimulationReduction()
+  var now = Instant(nanoseconds: 0)
+  var eventQueue: EventQueue<SimulationEvent>
+  var network: SimulatedNetwork
+  var segment: VIPNetworkSegment
+  var serviceSegment: ServiceAddressHolders
+  /// Where the managed unit of each service address runs.
+  var units: ServiceAddressHolders
+  /// Each host's service address guard, by node index.
+  var guards: [SimulatedGuard]
+  var fencesStayOpen = false
+  var allowsMultipleHolders = false
+  let nodes: [SimulatedNode]
+  var clients: [SimulatedClient] = []
+  var watchers: [SimulatedWatcher] = []
+  var applications: [SimulatedApplication] = []
+  /// A violation found inside a service callback, which cannot throw.
+  private var violation: SimulationViolation?
+  var leases: LeaseExpiryChecker
+  var faults: FaultGenerator
+  var oracle = SafetyOracle()
+  var transcript: EventTranscript
+  var statistics = SimulationStatistics()
+  var registers = HistoryRecorder()
+  var lists = HistoryRecorder()
+
+  /// The random generator for disks, crashes and restarts.
+  var diskRandom: SeededRandom
+  var clientRandom: SeededRandom
+  /// The last disk incarnation assigned. Initial disks use their node's ID instead.
+  var incarnations: UInt64 = 1000
+  /// Nodes with inputs waiting for an event-loop iteration.
+  var ready: [Int] = []
+  /// Whether faults are being injected and clients are starting operations.
+  var isSafetyPhase = true
+  var safetyEnded = Instant.distantFuture
+  /// If false, vote requests are dropped unless they belong to a leadership transfer.
+  var mayCampaign = true
+  /// The response to the operator's last status request.
+  var lastStatus: ClusterStatus?
+  /// Whether the feature level was raised during the run.
+  var isLevelRaised = false
+  var membershipRequests: [OperatorMembershipRequest] = []
+  /// Whether a learner awaiting promotion was stopped at the start of the liveness phase.
+  var crashedPromotableLearner = false
+  var nextValue: UInt64 = 1
+
+  let settings: Settings
+  let logOptions: LogOptions
+  let cluster: ClusterID
+  let genesis: Entry
+
+  init(_ parameters: SwarmConfiguration, _ random: inout SeededRandom, trace: ((String) -> Void)?)
+    throws(SimulationViolation)
+  {
+    self.parameters = parameters
+    transcript = EventTranscript(trace: trace)
+    eventQueue = EventQueue(granularity: parameters.turnEvery)
+    network = SimulatedNetwork(parameters, random.split())
+    diskRandom = random.split()
+    clientRandom = random.split()
+    leases = LeaseExpiryChecker(maxDrift: parameters.driftMost)
+    segment = VIPNetworkSegment(nodeCount: parameters.nodes + parameters.spares)
+    serviceSegment = ServiceAddressHolders(nodeCount: parameters.nodes + parameters.spares)
+    units = serviceSegment
+    guards = Array(repeating: SimulatedGuard(), count: parameters.nodes + parameters.spares)
+    let all = (1...UInt64(parameters.nodes + parameters.spares)).map { NodeID($0) }
+    let ids = Array(all.prefix(parameters.nodes))
+    faults = FaultGenerator(parameters, nodes: all, random.split())
+    var limits = RaftCore.Limits()
+    limits.appendBytes = parameters.appendBytes
+    limits.appendsInFlight = parameters.appendsInFlight
+    limits.tailBytes = parameters.tailBytes
+    limits.bodyBytes = parameters.tailBytes
+    limits.recallBytes = parameters.appendBytes
+    limits.turnBytes = parameters.tailBytes == 0 ? parameters.appendBytes : 1 << 20
+    limits.turnBytesBehind = min(limits.turnBytes, 32 << 10)
+    do throws(Settings.Fault) {
+      settings = try Settings(
+        heartbeat: parameters.heartbeat, electionLeast: parameters.electionLeast,
+        electionMost: parameters.electionMost, limits: limits)
+    } catch {
+      throw SimulationViolation("the swarm's times do not fit together: \(error)")
+    }
+    // A low spare limit exercises segment deletion as well as recycling.
+    logOptions = LogOptions(
+      segmentSize: parameters.segmentBytes, reserveSize: parameters.reserveBytes, spareLimit: 2,
+      readTail: parameters.segmentBytes / 2)
+    cluster = ClusterID(random.next(), epoch: 1)
+    let members = ids.map {
+      Member(
+        id: $0, incarnation: DiskIncarnation($0.number), peerAddress: "\($0):1",
+        clientAddress: "\($0):2")
+    }
+    genesis = Entry(
+      position: LogPosition(term: .zero, index: LogIndex(1)), logTime: .zero,
+      payload: .genesis(cluster, Membership(voters: members)))
+    var made: [SimulatedNode] = []
+    let tear = TornWriteOptions(
+      percent: parameters.tearPercent, tearsWithinSectors: parameters.tearsSectors)
+    for (nodeIndex, id) in all.enumerated() {
+      let drift = Int64(random.below(2 * parameters.driftMost + 1)) - Int64(parameters.driftMost)
+      let clock = NodeClock(
+        drift: drift, origin: random.below(1 << 40),
+        wallOffset: 1_000_000_000 + Int64(random.below(1000)))
+      made.append(
+        SimulatedNode(
+          nodeIndex: nodeIndex, id: id, clock: clock,
+          disk: SimulatedDisk(tear, keepsPreviousSectors: parameters.weights.hasDecay)))
+    }
+    nodes = made
+    if parameters.hasGuards {
+      for node in nodes {
+        let tier: FencingTier = random.chance(1, in: 8) ? .lifetime : .gate
+        node.terms = AddressLeasePolicy(tier, minElectionTimeout: parameters.electionLeast)
+      }
+    }
+    for node in nodes where node.clock.drift != 0 { statistics.faults.add(.drift) }
+    try oracle.recordEntries(initialEntries, after: .origin, in: ids[0])
+    for node in nodes { try bootstrap(node) }
+    scheduleInitialEvents()
+  }
+
+  // Staggers the clients' start times and schedules the first fault.
+  private func scheduleInitialEvents() {
+    for index in 0..<parameters.clients {
+      clients.append(SimulatedClient(index, parameters, &clientRandom))
+      eventQueue.add(.clientWakes(index), at: now + clientRandom.span(from: .zero, to: .seconds(1)))
+    }
+    for index in 0..<parameters.watchers {
+      watchers.append(SimulatedWatcher(index, &clientRandom))
+      scheduleReconnect(index, in: clientRandom.span(from: .zero, to: .seconds(1)))
+    }
+    addApplications()
+    if let pause = faults.pause() { eventQueue.add(.fault, at: now + pause) }
+    if parameters.services > 0 { schedule(.operator, in: .milliseconds(500)) }
+    if parameters.levels == .raised { schedule(.upgrade, in: upgradePause) }
+  }
+
+  private func bootstrap(_ node: SimulatedNode) throws(SimulationViolation) {
+    let isMember = node.nodeIndex < parameters.nodes
+    try format(node, genesis: isMember ? genesis : nil)
+    if isMember { node.synced = initialEntries.last?.position ?? .origin }
+    // Nodes that join later always run the newest binary.
+    node.supportedLevel = isMember && parameters.levels == .raised ? .first : .newest
+    try start(node)
+  }
+
+  /// The leader with the highest term, if any.
+  var leader: SimulatedNode? {
+    nodes.filter { $0.process?.view.isLeader == true }
+      .max { ($0.process?.view.term ?? .zero) < ($1.process?.view.term ?? .zero) }
+  }
+
+  func note(_ source: String, _ message: @autoclosure () -> String) {
+    if transcript.isTracing { transcript.line(now, source, message()) }
+  }
+
+  /// Processes events until `end`, or until `isDone` returns true.
+  func run(until end: Instant, isDone: () -> Bool = { false }) throws(SimulationViolation) {
+    while let next = eventQueue.next, next <= end {
+      guard let (time, event) = eventQueue.pop() else { return }
+      now = time
+      try handle(event)
+      let isLast = eventQueue.next != now
+      if isLast { try runReadyNodes() }
+      if let violation { throw violation }
+      if isLast, isDone() { return }
+    }
+    now = max(now, end)
+  }
+
+  /// Runs a check where no error can be thrown; a violation ends the run after the current event.
+  func runCheck(_ check: () throws(SimulationViolation) -> Void) {
+    do throws(SimulationViolation) { try check() } catch { violation = violation ?? error }
+  }
+
+  func schedule(_ event: SimulationEvent, in span: TimeSpan) {
+    eventQueue.add(event, at: now + span)
+  }
+
+  private func handle(_ event: SimulationEvent) throws(SimulationViolation) {
+    if let nodeIndex = event.process, nodes[nodeIndex].pausedUntil != nil {
+      nodes[nodeIndex].backlog.append(event)
+      return
+    }
+    transcript.event(now, event.code, event.process ?? 0xff)
+    switch event {
+    case .arrival(let packet): deliver(packet)
+    case .linkLost(let nodeIndex, let runID, let peer, let loss):
+      if nodes[nodeIndex].runID == runID { enqueue(.linkLost(peer, loss), to: nodes[nodeIndex]) }
+    case .linkBreaks(let from, let to, let generation):
+      if network[from, to].generation == generation { disconnect(from, to, reset: false) }
+    case .dial(let from, let to, let generation): dial(from, to, generation)
+    case .stallEnds(let from, let to): endStall(from, to)
+    case .timer(let nodeIndex, let runID): try timer(nodes[nodeIndex], runID)
+    case .storageDone(let nodeIndex, let runID):
+      if nodes[nodeIndex].runID == runID { try storageDone(nodes[nodeIndex]) }
+    case .spareSegmentDone(let nodeIndex, let runID, let job):
+      if nodes[nodeIndex].runID == runID { spareSegmentDone(nodes[nodeIndex], job) }
+    case .snapshotDone(let nodeIndex, let runID, let queue):
+      if nodes[nodeIndex].runID == runID { try snapshotDone(nodes[nodeIndex], queue) }
+    case .scanDone(let nodeIndex, let runID, let response):
+      if nodes[nodeIndex].runID == runID { enqueue(response, to: nodes[nodeIndex]) }
+    case .start(let nodeIndex): if !nodes[nodeIndex].isUp { try start(nodes[nodeIndex]) }
+    case .freeze(let nodeIndex, let span): if isSafetyPhase { freeze(nodes[nodeIndex], span) }
+    case .resume(let nodeIndex): resume(nodes[nodeIndex])
+    case .diskSpaceRestored(let nodeIndex): nodes[nodeIndex].disk.capacity = .max
+    case .memoryRestored(let nodeIndex, let runID):
+      if nodes[nodeIndex].runID == runID { memoryRestored(nodes[nodeIndex]) }
+    case .syncsRestored(let nodeIndex): nodes[nodeIndex].disk.ignoresSyncs = false
+    case .fault: injectNext()
+    case .upgrade: upgradeNext()
+    case .claimCompletes(let nodeIndex, let runID, let term, let until):
+      if nodes[nodeIndex].runID == runID { try completeClaim(nodes[nodeIndex], term, until: until) }
+    case .releaseNotice(let from, let nodeIndex, let runID, let term):
+      guard nodes[nodeIndex].runID == runID else { return }
+      enqueue(.frame(.addressReleased(term), from: nodes[from].id), to: nodes[nodeIndex])
+    case .serviceAction(let nodeIndex, let runID, let action):
+      if guards[nodeIndex].runID == runID { try execute(action, by: nodes[nodeIndex]) }
+    case .serviceAddressEvent(let nodeIndex, let runID, let address, let event):
+      if nodes[nodeIndex].runID == runID { report(event, of: address, to: nodes[nodeIndex]) }
+    case .assignmentReleased(let from, let nodeIndex, let runID, let assignment):
+      guard nodes[nodeIndex].runID == runID else { return }
+      enqueue(.frame(.assignmentReleased(assignment), from: nodes[from].id), to: nodes[nodeIndex])
+    case .hookFinished(let nodeIndex, let runID, let assignment):
+      if nodes[nodeIndex].runID == runID { hookFinished(assignment, on: nodes[nodeIndex]) }
+    case .hookTimerFired(let nodeIndex, let runID):
+      if nodes[nodeIndex].runID == runID { hookTimerFired(on: nodes[nodeIndex]) }
+    case .operator: runOperatorAction()
+    case .clientWakes(let index): try wakeClient(index)
+    case .request(let client, let attempt, let nodeIndex, let call):
+      handleRequest(client, attempt, nodes[nodeIndex], call)
+    case .reply(let client, let attempt, let nodeIndex, let reply):
+      try handleReply(client, attempt, from: nodeIndex, reply)
+    case .clientTimeout(let client, let attempt): try handleTimeout(client, attempt)
+    case .staleRead(let nodeIndex): readStale(at: nodes[nodeIndex])
+    case .watcherReconnects(let index, let connection): connect(index, connection)
+    case .watcherPulls(let nodeIndex, let tag): pullEvent(tag, at: nodes[nodeIndex])
+    case .hangUp(let nodeIndex, let connection):
+      nodes[nodeIndex].process?.services.hangUp(connection)
+    case .serviceTimer(let nodeIndex, let runID, let timer):
+      if nodes[nodeIndex].runID == runID { nodes[nodeIndex].process?.services.fire(timer) }
+    case .applicationWakes(let index, let attempt): wakeApplication(index, after: attempt)
+    case .applicationRequest(let index, let attempt, let nodeIndex, let request):
+      serve(request, of: index, attempt, at: nodes[nodeIndex])
+    case .watcherReceives(let tag, let nodeIndex, let body):
+      try handleWatchUpdate(tag, from: nodeIndex, body)
+    }
+  }
+}

@@ -1,0 +1,116 @@
+public import Faults
+
+/// Counters from a simulation run, used for reports and coverage checks.
+public struct SimulationStatistics: Hashable, Sendable, Codable {
+  public var events = 0
+  public var turns = 0
+  public var frames = 0
+  public var elections = 0
+  public var snapshots = 0
+  public var installs = 0
+  /// Entries read back from disk for replication. The next counters cover reads for repair, reads
+  /// for applying, and reads that found nothing.
+  public var recalledToReplicate = 0
+  public var recalledToRepair = 0
+  public var recalledToApply = 0
+  public var vainRecalls = 0
+  public var operations = 0
+  public var answered = 0
+  /// Reads served under a leader lease.
+  public var leaseReads = 0
+  public var unknown = 0
+  public var faults = FaultCounts()
+  /// All generated faults, including those that were omitted or had no target.
+  public var faultsDrawn = 0
+  public var faultsInjected = 0
+  public var addressMoves = 0
+  /// The number of times that a service address was claimed.
+  public var serviceMoves = 0
+  public var unitStarts = 0
+  public var failedHooks = 0
+  /// Elections that a witness won.
+  public var witnessTerms = 0
+  /// Checks that found several VIP holders, in runs that allow it.
+  public var rivalHolders = 0
+  /// Times that stopped nodes had to be restarted to restore progress, for example because a torn
+  /// record looked corrupt.
+  public var reinforced = 0
+  /// Runs in which no leader could be elected even with all nodes up, because of such records.
+  public var blocked = 0
+  /// Runs in which one leader brought all nodes up to date with elections disabled.
+  public var offices = 0
+  /// Times that the reported fault tolerance was tested by crashing that many voters.
+  public var promisesTried = 0
+  /// Clusters whose feature level was raised under load.
+  public var raised = 0
+  /// Leases that expired.
+  public var leasesEnded = 0
+  public var locks = 0
+  public var revisionsWatched = 0
+  public var watchesResumed = 0
+  /// Locks that simulated applications acquired through the API services.
+  public var serviceLocks = 0
+  public var sessionUses = 0
+  public var leadersObserved = 0
+  /// Times that an observer was sent several changes of leader at once.
+  public var leaderBatches = 0
+  /// Stale reads served by restarted nodes.
+  public var staleReads = 0
+  public var staleReadsWithoutLeader = 0
+  /// Voter sets that were appended while a node was dead or frozen.
+  public var changesWithFailedNodes = 0
+  /// Demotions that were rejected because they would have lost the quorum.
+  public var demotionsRejected = 0
+  /// Moves of a service address that one leader began and another had to finish.
+  public var movesInterrupted = 0
+  /// Virtual time, in nanoseconds.
+  public var simulated: UInt64 = 0
+
+  public init() {}
+
+  /// Adds the counters of another run.
+  public static func += (a: inout SimulationStatistics, b: SimulationStatistics) {
+    a.events += b.events
+    a.turns += b.turns
+    a.frames += b.frames
+    a.elections += b.elections
+    a.snapshots += b.snapshots
+    a.installs += b.installs
+    a.recalledToReplicate += b.recalledToReplicate
+    a.recalledToRepair += b.recalledToRepair
+    a.recalledToApply += b.recalledToApply
+    a.vainRecalls += b.vainRecalls
+    a.operations += b.operations
+    a.answered += b.answered
+    a.leaseReads += b.leaseReads
+    a.unknown += b.unknown
+    a.faults += b.faults
+    a.faultsDrawn += b.faultsDrawn
+    a.faultsInjected += b.faultsInjected
+    a.addressMoves += b.addressMoves
+    a.serviceMoves += b.serviceMoves
+    a.unitStarts += b.unitStarts
+    a.failedHooks += b.failedHooks
+    a.witnessTerms += b.witnessTerms
+    a.rivalHolders += b.rivalHolders
+    a.reinforced += b.reinforced
+    a.blocked += b.blocked
+    a.offices += b.offices
+    a.promisesTried += b.promisesTried
+    a.raised += b.raised
+    a.leasesEnded += b.leasesEnded
+    a.locks += b.locks
+    a.revisionsWatched += b.revisionsWatched
+    a.watchesResumed += b.watchesResumed
+    a.serviceLocks += b.serviceLocks
+    a.sessionUses += b.sessionUses
+    a.leadersObserved += b.leadersObserved
+    a.leaderBatches += b.leaderBatches
+    a.staleReads += b.staleReads
+    a.staleReadsWithoutLeader += b.staleReadsWithoutLeader
+    a.changesWithFailedNodes += b.changesWithFailedNodes
+    a.demotionsRejected += b.demotionsRejected
+    a.movesInterrupted += b.movesInterrupted
+    a.simulated += b.simulated
+  }
+}

@@ -1,0 +1,76 @@
+internal import ClientProtocol
+internal import Determinism
+internal import NetworkTypes
+internal import VirtualIP
+
+/// Tracks which hosts hold each service address. Each kernel expires its addresses independently of
+/// its processes.
+struct ServiceAddressHolders {
+  private struct Claim {
+    let assignment: UInt64
+    var until: Instant
+    /// Whether the guard has died, so that the claim will expire without renewal.
+    var isOrphan = false
+  }
+
+  // Indexed by node.
+  private var claims: [SortedMap<IPAddress, Claim>]
+  private(set) var moves = 0
+
+  init(nodeCount: Int) { claims = Array(repeating: SortedMap(), count: nodeCount) }
+
+  func holders(of address: IPAddress, at now: Instant) -> [Int] {
+    claims.indices.filter { (claims[$0][address]?.until ?? now) > now }
+  }
+
+  /// The unexpired address assignments on this node.
+  func assignments(of nodeIndex: Int, at now: Instant) -> [UInt64] {
+    claims[nodeIndex].values.filter { $0.until > now }.map(\.assignment)
+  }
+
+  mutating func open(_ address: IPAddress, _ nodeIndex: Int, _ assignment: UInt64, until: Instant) {
+    claims[nodeIndex][address] = Claim(assignment: assignment, until: until)
+    moves += 1
+  }
+
+  /// Extends the deadline, if the node has the address under this assignment.
+  mutating func renew(_ address: IPAddress, _ nodeIndex: Int, _ assignment: UInt64, until: Instant)
+  {
+    guard claims[nodeIndex][address]?.assignment == assignment else { return }
+    _ = claims[nodeIndex].update(address) {
+      $0 = Claim(assignment: assignment, until: max($0.until, until))
+    }
+  }
+
+  /// Makes all of the node's claims expire no later than `end`.
+  mutating func endAll(_ nodeIndex: Int, by end: Instant) {
+    claims[nodeIndex].updateAll { $1.until = min($1.until, end) }
+  }
+
+  mutating func orphanAll(_ nodeIndex: Int) { claims[nodeIndex].updateAll { $1.isOrphan = true } }
+
+  func isOrphan(_ address: IPAddress, at now: Instant) -> Bool {
+    holders(of: address, at: now).contains { claims[$0][address]?.isOrphan == true }
+  }
+
+  mutating func close(_ address: IPAddress, _ nodeIndex: Int) { claims[nodeIndex].remove(address) }
+  mutating func closeAll(_ nodeIndex: Int) { claims[nodeIndex] = SortedMap() }
+}
+
+/// A host's service address guard, which performs actions sequentially.
+struct SimulatedGuard {
+  /// Incremented at each guard restart, so that actions sent to an earlier guard are dropped.
+  var runID = 0
+  var busyUntil = Instant(nanoseconds: 0)
+  /// Addresses whose health check fails on this host.
+  var unhealthy: [IPAddress] = []
+  var assignments = SortedMap<IPAddress, AddressClaimState>()
+  /// Addresses whose most recent hook on this host was a claim hook.
+  var hooked: [IPAddress] = []
+  /// This host's copy of the service address table.
+  var definitions = SortedMap<IPAddress, ServiceAddress>()
+  /// The group of addresses that was added to this host for each claimed service address.
+  var claimed = SortedMap<IPAddress, [IPAddress]>()
+  var isUnitStopping = false
+  var hook = SimulatedHook()
+}

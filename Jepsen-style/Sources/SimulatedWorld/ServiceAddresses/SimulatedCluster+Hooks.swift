@@ -1,0 +1,98 @@
+internal import ClientProtocol
+internal import Determinism
+internal import NetworkTypes
+internal import VirtualIP
+
+/// A host's simulated hook program, driven by the production `HookSchedule`.
+struct SimulatedHook {
+  var schedule = Self.fresh
+  /// Whether every run of the claim hook fails.
+  var isBroken = false
+  /// The address assignment for which the claim hook last succeeded.
+  var succeeded: UInt64?
+
+  /// Resets the hook state after the node's process exits.
+  mutating func restart() { (schedule, succeeded) = (Self.fresh, nil) }
+
+  private static var fresh: HookSchedule {
+    // Short, so that the longest back-off ends within a run.
+    var schedule = HookSchedule(firstRetry: .milliseconds(20))
+    var options = ServiceAddressOptions()
+    options.hookFailureCounts = true
+    schedule.configure(options, at: Instant(nanoseconds: 0))
+    return schedule
+  }
+}
+
+// Simulates failing claim hooks, and checks that the address ends up on a host whose hook works.
+extension SimulatedCluster {
+  func runClaimHook(of address: IPAddress, _ assignment: UInt64, on node: SimulatedNode) {
+    guard address == hookedService?.address else { return }
+    guards[node.nodeIndex].hook.schedule.claimed(assignment)
+    beginHook(assignment, on: node)
+  }
+
+  func runReleaseHook(of address: IPAddress, on node: SimulatedNode) {
+    guard address == hookedService?.address else { return }
+    guards[node.nodeIndex].hook.schedule.released(at: now)
+    hookChanged(on: node)
+  }
+
+  private func beginHook(_ assignment: UInt64, on node: SimulatedNode) {
+    schedule(
+      .hookFinished(node.nodeIndex, runID: node.runID, assignment),
+      in: network.random.span(from: .milliseconds(1), to: .milliseconds(100)))
+  }
+
+  func hookFinished(_ assignment: UInt64, on node: SimulatedNode) {
+    let isBroken = guards[node.nodeIndex].hook.isBroken
+    note("\(node.id)", "the hook of \(assignment) \(isBroken ? "fails" : "succeeds")")
+    if isBroken {
+      statistics.failedHooks += 1
+    } else {
+      guards[node.nodeIndex].hook.succeeded = assignment
+    }
+    guards[node.nodeIndex].hook.schedule.finished(
+      assignment, failure: isBroken ? "exit 1" : nil, at: now)
+    hookChanged(on: node)
+  }
+
+  func hookTimerFired(on node: SimulatedNode) {
+    guard now >= guards[node.nodeIndex].hook.schedule.nextDeadline else { return }
+    if let run = guards[node.nodeIndex].hook.schedule.takeDueAction(at: now) {
+      beginHook(run.hold, on: node)
+    }
+    hookChanged(on: node)
+  }
+
+  private func hookChanged(on node: SimulatedNode) {
+    if let address = hookedService?.address { reportHealth(of: address, at: node) }
+    let deadline = guards[node.nodeIndex].hook.schedule.nextDeadline
+    guard deadline != .distantFuture else { return }
+    eventQueue.add(.hookTimerFired(node.nodeIndex, runID: node.runID), at: deadline)
+  }
+
+  // MARK: Liveness
+
+  /// Repairs every hook, except that of a holder that can be replaced.
+  func repairHooks() {
+    guard let address = hookedService?.address else { return }
+    let holder = serviceSegment.holders(of: address, at: now).first
+    let hasOthers = nodes.contains { $0.nodeIndex != holder && canServe($0.id) }
+    for node in nodes where node.nodeIndex != holder || !hasOthers {
+      guards[node.nodeIndex].hook.isBroken = false
+    }
+  }
+
+  /// Whether the holder's claim hook has succeeded, and no host with a working hook still reports a
+  /// failure.
+  var areHooksSettled: Bool {
+    guard let address = hookedService?.address else { return true }
+    let working = nodes.filter { canServe($0.id) && !guards[$0.nodeIndex].hook.isBroken }
+    let isClaimed = serviceSegment.holders(of: address, at: now).contains {
+      guards[$0].hook.succeeded == guards[$0].assignments[address]?.number
+    }
+    return working.isEmpty
+      || isClaimed && working.allSatisfy { guards[$0.nodeIndex].hook.schedule.failure == nil }
+  }
+}

@@ -1,0 +1,101 @@
+import Determinism
+import Testing
+
+@testable import LiveCluster
+
+@Suite("Write downtime as seen by a client")
+struct WriteDowntimeTests {
+  private func probe(_ end: UInt64, _ outcome: WriteProbe.Outcome = .written) -> WriteProbe {
+    WriteProbe(number: end, begin: end - 1, end: end, outcome: outcome)
+  }
+
+  @Test("downtime is the longest gap between acknowledged writes, in any input order")
+  func longest() {
+    let probes = [probe(40), probe(10), probe(90), probe(20)]
+    #expect(WriteDowntime.longest(probes, in: 5...95) == 50)
+  }
+
+  @Test("a failed or timed-out write does not end a gap")
+  func unanswered() {
+    let failed = [probe(30, .refused), probe(50, .broken), probe(60, .silent)]
+    let probes = [probe(10)] + failed + [probe(80)]
+    #expect(WriteDowntime.longest(probes, in: 5...85) == 70)
+  }
+
+  @Test("without recovery, downtime lasts until the end of the round")
+  func neverRecovered() {
+    #expect(WriteDowntime.longest([probe(10), probe(20)], in: 5...1000) == 980)
+    #expect(WriteDowntime.longest([], in: 5...1000) == 995)
+  }
+
+  @Test("quantiles use the nearest-rank method")
+  func quantiles() {
+    var random = SeededRandom(seed: 3)
+    for _ in 0..<300 {
+      let values = (0..<(1 + random.below(250))).map { _ in random.below(50) }
+      let distribution = SampleDistribution(values)
+      for percent in [1, 50, 99, 100] {
+        let found = distribution.quantile(Double(percent) / 100)
+        let notAbove = values.count { $0 <= found }
+        let below = values.count { $0 < found }
+        #expect(notAbove * 100 >= percent * values.count && below * 100 < percent * values.count)
+      }
+    }
+    #expect(SampleDistribution([]).quantile(0.5) == 0)
+  }
+
+  @Test("a probe record round-trips, and a partial line is rejected")
+  func lines() {
+    let probe = WriteProbe(number: 7, begin: 100, end: 200, outcome: .silent)
+    #expect(WriteProbe(line: probe.line.dropLast()) == probe)
+    #expect(WriteProbe(line: "7 100 200") == nil && WriteProbe(line: "7 100 200 sil") == nil)
+  }
+}
+
+@Suite("The failover report")
+struct FailoverReportTests {
+  private func round(
+    _ kind: FailoverKind, gap milliseconds: UInt64, evidence: String? = "seen"
+  ) -> FailoverRound {
+    FailoverRound(
+      kind: kind, number: 1, from: 1, to: 2, begin: 100, end: 200, gap: milliseconds * 1_000_000,
+      evidence: evidence)
+  }
+
+  @Test("rounds without a fault do not pass, and do not count")
+  func roundWithoutFault() {
+    var report = FailoverReport()
+    report.rounds = [round(.kill, gap: 10), round(.kill, gap: 900, evidence: nil)]
+    #expect(!report.isSafe)
+    let row = report.table("lan")[1].split(separator: " ")
+    #expect(row == ["kill", "1", "1", "10.0", "10.0", "10.0", "100/400", "0"])
+  }
+
+  @Test("one overlap of two holders fails the run and is shown in its fault's row")
+  func overlap() {
+    var report = FailoverReport()
+    report.rounds = [round(.freeze, gap: 10)]
+    #expect(report.isSafe)
+    report.overlaps = [150]
+    #expect(!report.isSafe)
+    #expect(report.table("lan")[1].hasSuffix(" 1"))
+  }
+
+  @Test("median and p99 of each fault kind are checked against the profile's targets")
+  func downtimeTargets() {
+    var report = FailoverReport()
+    report.rounds = [round(.freeze, gap: 200), round(.transfer, gap: 15)]
+    #expect(report.slowKinds("lan").isEmpty)
+    #expect(report.slowKinds("lan-fast") == [.freeze])
+    report.rounds.append(round(.transfer, gap: 101))
+    #expect(report.slowKinds("lan") == [.transfer])
+  }
+
+  @Test("observer events are parsed, and other lines are ignored")
+  func observerEvents() throws {
+    let line = #"{"finding":"two_holders","one":"a","other":"b","begin":5,"at":9}"#
+    let event = try #require(VIPObserverProcess.parseEvent(Array(line.utf8)))
+    #expect(event.name == "two_holders" && event.begin == 5 && event.at == 9)
+    #expect(VIPObserverProcess.parseEvent(Array("kvctl: no such interface".utf8)) == nil)
+  }
+}

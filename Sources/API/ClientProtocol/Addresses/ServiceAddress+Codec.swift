@@ -1,0 +1,195 @@
+public import BinaryCodec
+internal import Determinism
+internal import NetworkTypes
+internal import RaftTypes
+
+extension IPAddress {
+  /// Writes the address with a one-byte length prefix.
+  func write(to writer: inout ByteWriter) {
+    writer.write(UInt8(bytes.count))
+    writer.write(raw: bytes)
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let count = try reader.readUInt8()
+    guard let address = IPAddress(bytes: try reader.readRaw(Int(count))) else {
+      throw .unknown("address of length", value: UInt64(count))
+    }
+    self = address
+  }
+}
+
+extension ServiceAddress: BinaryCoded {
+  public var encodedSize: Int {
+    128 + name.utf8.count + 8 * nodes.count + (needsLevel4 ? options.encodedSize : 0)
+  }
+
+  /// Set in the policy code if the encoding ends with `ServiceAddressOptions`.
+  private static let hasOptions: UInt8 = 0x80
+
+  package var needsLevel4: Bool { options != ServiceAddressOptions() }
+
+  public func write(to writer: inout ByteWriter) {
+    address.write(to: &writer)
+    writer.write(text: name)
+    writer.write(policy.code | (needsLevel4 ? Self.hasOptions : 0))
+    writer.write(optional: interface) { $0.write(text: $1) }
+    writer.write(UInt32(nodes.count))
+    for node in nodes { writer.write(node.number) }
+    writer.write(optional: check) { $1.write(to: &$0) }
+    writer.write(optional: hook) { $0.write(text: $1) }
+    writer.write(optional: failback) { $0.write($1.nanoseconds) }
+    writer.write(optional: apart) { $0.write(text: $1) }
+    if needsLevel4 { options.write(to: &writer) }
+  }
+
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let address = try IPAddress(from: &reader)
+    let name = try reader.readText(limit: Limits.name)
+    let code = try reader.readUInt8()
+    guard let policy = Policy.allCases.first(where: { $0.code == code & ~Self.hasOptions }) else {
+      throw .unknown(Policy.codeName, value: UInt64(code))
+    }
+    self.init(address, name: name, policy: policy)
+    interface = try reader.readOptionalText()
+    for _ in 0..<(try reader.readCount(limit: Limits.nodes)) {
+      nodes.append(NodeID(try reader.readUInt64()))
+    }
+    check = try reader.readBool() ? try HealthCheck(from: &reader) : nil
+    hook = try reader.readOptionalText()
+    failback = try reader.readBool() ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
+    apart = try reader.readOptionalText()
+    guard code & Self.hasOptions != 0 else { return }
+    options = try ServiceAddressOptions(from: &reader)
+    // Below feature level 4 this bit decodes as an unknown policy, so it must still be rejected
+    // when no option is set.
+    guard needsLevel4 else { throw .unknown(Policy.codeName, value: UInt64(code)) }
+  }
+}
+
+extension HealthCheck {
+  private enum Code {
+    static let tcp: UInt8 = 1
+    static let http: UInt8 = 2
+    static let program: UInt8 = 3
+    static let https: UInt8 = 4
+  }
+
+  func write(to writer: inout ByteWriter) {
+    switch probe {
+    case .tcp(let address, let port):
+      writer.write(Code.tcp)
+      address.write(to: &writer)
+      writer.write(port)
+    case .http(let address, let port, let path), .https(let address, let port, let path):
+      if case .https = probe { writer.write(Code.https) } else { writer.write(Code.http) }
+      address.write(to: &writer)
+      writer.write(port)
+      writer.write(text: path)
+    case .program(let name):
+      writer.write(Code.program)
+      writer.write(text: name)
+    }
+    writer.write(interval.nanoseconds)
+    writer.write(timeout.nanoseconds)
+    writer.write(rise)
+    writer.write(fall)
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let code = try reader.readUInt8()
+    switch code {
+    case Code.tcp:
+      let address = try IPAddress(from: &reader)
+      self.init(.tcp(address, port: try reader.readUInt16()))
+    case Code.http, Code.https:
+      let address = try IPAddress(from: &reader)
+      let port = try reader.readUInt16()
+      let path = try reader.readText(limit: Limits.name)
+      let probe = code == Code.http ? Probe.http : Probe.https
+      self.init(probe(address, port, path))
+    case Code.program: self.init(.program(try reader.readText(limit: Limits.name)))
+    default: throw .unknown("check", value: UInt64(code))
+    }
+    interval = TimeSpan(nanoseconds: try reader.readUInt64())
+    timeout = TimeSpan(nanoseconds: try reader.readUInt64())
+    rise = try reader.readUInt8()
+    fall = try reader.readUInt8()
+  }
+}
+
+extension AddressAssignment {
+  func write(to writer: inout ByteWriter) {
+    writer.write(number)
+    writer.write(node.number)
+    writer.write(life)
+    writer.write(linger.nanoseconds)
+    writer.write(since.milliseconds)
+    reason.write(to: &writer)
+    writer.write(isRecalled)
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let number = try reader.readUInt64()
+    let node = NodeID(try reader.readUInt64())
+    let incarnation = try reader.readUInt64()
+    let linger = try TimeSpan(lingerFrom: &reader)
+    let since = LogTime(milliseconds: try reader.readUInt64())
+    self.init(
+      number: number, node: node, life: incarnation, linger: linger, since: since,
+      reason: try AssignmentReason(from: &reader))
+    isRecalled = try reader.readBool()
+  }
+}
+
+extension TimeSpan {
+  init(lingerFrom reader: inout ByteReader) throws(BinaryDecodingError) {
+    self.init(nanoseconds: try reader.readUInt64())
+    guard self <= Limits.serviceLinger else {
+      throw .inconsistent("an address assignment has an expiry time above the limit")
+    }
+  }
+}
+
+extension ServiceAddressEntry: BinaryCoded {
+  public var encodedSize: Int { 64 + service.encodedSize + 25 * past.count }
+
+  public func write(to writer: inout ByteWriter) {
+    service.write(to: &writer)
+    writer.write(optional: hold) { $1.write(to: &$0) }
+    writer.write(optional: wish) { $0.write($1.number) }
+    writer.write(isLeaving)
+    writer.write(UInt32(past.count))
+    for assignment in past {
+      writer.write(assignment.node.number)
+      assignment.reason.write(to: &writer)
+      writer.write(assignment.from.milliseconds)
+      writer.write(assignment.until.milliseconds)
+    }
+  }
+
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let service = try ServiceAddress(from: &reader)
+    let assignment = try reader.readBool() ? try AddressAssignment(from: &reader) : nil
+    let requestedNode = try reader.readBool() ? NodeID(try reader.readUInt64()) : nil
+    let isLeaving = try reader.readBool()
+    var past: [PastAssignment] = []
+    for _ in 0..<(try reader.readCount(limit: Limits.pastAssignments)) {
+      let node = NodeID(try reader.readUInt64())
+      let reason = try AssignmentReason(from: &reader)
+      let from = LogTime(milliseconds: try reader.readUInt64())
+      let until = LogTime(milliseconds: try reader.readUInt64())
+      past.append(PastAssignment(node: node, reason: reason, from: from, until: until))
+    }
+    self.init(service, past: past)
+    self.hold = assignment
+    self.wish = requestedNode
+    self.isLeaving = isLeaving
+  }
+}
+
+extension ByteReader {
+  mutating func readOptionalText() throws(BinaryDecodingError) -> String? {
+    try readBool() ? try readText(limit: Limits.name) : nil
+  }
+}

@@ -1,0 +1,175 @@
+public import Determinism
+public import NetworkTypes
+public import RaftTypes
+
+/// An operator-defined floating IP for a service, held by one node at a time.
+public struct ServiceAddress: Hashable, Sendable {
+  /// The rule for choosing the node that holds a service address.
+  public enum Policy: String, CaseIterable, Hashable, Sendable {
+    /// The node that leads the cluster.
+    case leader
+    /// Any node. Addresses with the same name are spread evenly.
+    case spread
+    /// A node that holds no other address with the same name. Surplus addresses stay unassigned.
+    case pool
+    /// The node whose health check passes. The address is unassigned while no check passes.
+    case follow
+
+    var code: UInt8 {
+      switch self {
+      case .leader: 1
+      case .spread: 2
+      case .pool: 3
+      case .follow: 4
+      }
+    }
+  }
+
+  public var address: IPAddress
+  /// The service's name, shared by all of its addresses.
+  public var name: String
+  public var policy: Policy
+  /// If nil, each host uses the interface whose subnet contains the address.
+  public var interface: String?
+  /// The eligible nodes in order of preference. If empty, every node that serves addresses is
+  /// eligible.
+  public var nodes: [NodeID]
+  /// If nil, every running node counts as healthy.
+  public var check: HealthCheck?
+  /// A program in each host's `addresses.programs`, run after the address is acquired or released.
+  public var hook: String?
+  /// How long a preferred node must be healthy again before the address moves back to it. Nil
+  /// disables failback.
+  public var failback: TimeSpan?
+  /// Anti-affinity: addresses with this name must not share a node with this address.
+  public var apart: String?
+  package var options = ServiceAddressOptions()
+
+  /// The address and the rest of its group.
+  package var addresses: [IPAddress] { [address] + options.group }
+
+  public init(_ address: IPAddress, name: String, policy: Policy) {
+    self.address = address
+    self.name = name
+    self.policy = policy
+    nodes = []
+  }
+}
+
+extension ServiceAddress.Policy: ByteCodedEnum { static let codeName = "policy" }
+
+/// A periodic check of a node's local instance of a service.
+public struct HealthCheck: Hashable, Sendable {
+  /// The test that a health check performs, always against the local host.
+  public enum Probe: Hashable, Sendable {
+    /// Passes if a TCP connection can be established.
+    case tcp(IPAddress, port: UInt16)
+    /// Passes if `GET path` returns a status from 200 to 399.
+    case http(IPAddress, port: UInt16, path: String)
+    /// Like `http`, over TLS. The certificate is not verified, because the connection never leaves
+    /// the host.
+    case https(IPAddress, port: UInt16, path: String)
+    /// Passes if the named program in the host's `addresses.programs` exits with status 0.
+    case program(String)
+  }
+
+  public var probe: Probe
+  public var interval = TimeSpan.seconds(1)
+  /// A probe that takes longer than this counts as failed.
+  public var timeout = TimeSpan.seconds(1)
+  /// `rise` consecutive successes mark a service healthy; `fall` consecutive failures mark it
+  /// unhealthy.
+  public var rise: UInt8 = 2
+  public var fall: UInt8 = 3
+
+  public init(_ probe: Probe) { self.probe = probe }
+}
+
+/// The assignment of a service address to a node. It starts and ends with a log entry.
+public struct AddressAssignment: Hashable, Sendable {
+  /// The index of the log entry that made the assignment, which is unique and increasing.
+  public var number: UInt64
+  public var node: NodeID
+  /// The incarnation of the holder's process. A restarted process does not inherit the assignment.
+  public var life: UInt64
+  /// How long the holder may keep serving the address after its last renewal request, even if its
+  /// process hangs or crashes.
+  public var linger: TimeSpan
+  public var since: LogTime
+  public var reason: AssignmentReason
+  /// Whether the leader has revoked the assignment, so that the node must release the address.
+  public var isRecalled = false
+
+  public init(
+    number: UInt64, node: NodeID, life incarnation: UInt64, linger: TimeSpan, since: LogTime,
+    reason: AssignmentReason
+  ) {
+    self.number = number
+    self.node = node
+    self.life = incarnation
+    self.linger = linger
+    self.since = since
+    self.reason = reason
+  }
+}
+
+/// Why an address was given to a node.
+public enum AssignmentReason: String, CaseIterable, Hashable, Sendable {
+  /// The address was unassigned.
+  case free
+  /// The previous holder's process exited or stopped reporting.
+  case lost
+  /// The holder's service failed its check, or its host could not hold the address.
+  case unhealthy
+  /// An operator moved the address or drained the previous holder.
+  case asked
+  /// The policy prefers this node.
+  case policy
+
+  var code: UInt8 {
+    switch self {
+    case .free: 1
+    case .lost: 2
+    case .unhealthy: 3
+    case .asked: 4
+    case .policy: 5
+    }
+  }
+}
+
+extension AssignmentReason: ByteCodedEnum { static let codeName = "reason" }
+
+/// An address assignment that has ended.
+public struct PastAssignment: Hashable, Sendable {
+  public let node: NodeID
+  public let reason: AssignmentReason
+  public let from: LogTime
+  public let until: LogTime
+}
+
+/// The replicated state of one service address.
+public struct ServiceAddressEntry: Hashable, Sendable {
+  public var service: ServiceAddress
+  public var hold: AddressAssignment?
+  /// The node to which an operator has requested to move the address.
+  public var wish: NodeID?
+  /// Whether the address is being removed. The entry is deleted once the address is unassigned.
+  public var isLeaving = false
+  /// The most recent past assignments, oldest first.
+  public private(set) var past: [PastAssignment] = []
+
+  public init(_ service: ServiceAddress) { self.service = service }
+
+  init(_ service: ServiceAddress, past: [PastAssignment]) {
+    self.service = service
+    self.past = past
+  }
+
+  /// Ends the current assignment, if any.
+  public mutating func end(at time: LogTime) {
+    guard let hold else { return }
+    past.append(PastAssignment(node: hold.node, reason: hold.reason, from: hold.since, until: time))
+    if past.count > Limits.pastAssignments { past.removeFirst(past.count - Limits.pastAssignments) }
+    self.hold = nil
+  }
+}

@@ -1,0 +1,122 @@
+internal import BinaryCodec
+public import Determinism
+public import NetworkTypes
+public import RaftTypes
+
+/// A change to the service address table. Operators define addresses; the leader assigns them.
+public enum ServiceAddressOperation: Hashable, Sendable {
+  /// Adds or redefines an address. Indirect, because the large payload would otherwise increase the
+  /// size of every command.
+  indirect case define(ServiceAddress)
+  /// Removes the address as soon as it is unassigned.
+  case remove(IPAddress)
+  /// Moves the address to the given node once that node is able to hold it.
+  case move(IPAddress, to: NodeID)
+  /// Drains (true) or undrains (false) a node. A drained node gives up its addresses and is
+  /// assigned no new ones.
+  case drain(NodeID, Bool)
+  /// Revokes the assignment with this number, so that its node releases the address. Only the
+  /// leader proposes this.
+  case recall(IPAddress, UInt64)
+  /// Replaces the assignment numbered `over`, which is known to have ended, with `next`. Has no
+  /// effect if a different assignment is current. Only the leader proposes this.
+  case pass(IPAddress, over: UInt64?, next: Assignment?)
+
+  /// The new holder of an address. The fields match those of `AddressAssignment`.
+  public struct Assignment: Hashable, Sendable {
+    public let node: NodeID
+    public let life: UInt64
+    public let linger: TimeSpan
+    public let reason: AssignmentReason
+
+    public init(node: NodeID, life incarnation: UInt64, linger: TimeSpan, reason: AssignmentReason)
+    {
+      self.node = node
+      self.life = incarnation
+      self.linger = linger
+      self.reason = reason
+    }
+  }
+}
+
+extension ServiceAddressOperation {
+  private enum Code {
+    static let define: UInt8 = 1
+    static let remove: UInt8 = 2
+    static let move: UInt8 = 3
+    static let drain: UInt8 = 4
+    static let revoke: UInt8 = 5
+    static let reassign: UInt8 = 6
+  }
+
+  var encodedSize: Int {
+    if case .define(let service) = self { 1 + service.encodedSize } else { 64 }
+  }
+
+  func write(to writer: inout ByteWriter) {
+    switch self {
+    case .define(let service):
+      writer.write(Code.define)
+      service.write(to: &writer)
+    case .remove(let address):
+      writer.write(Code.remove)
+      address.write(to: &writer)
+    case .move(let address, let node):
+      writer.write(Code.move)
+      address.write(to: &writer)
+      writer.write(node.number)
+    case .drain(let node, let isDrained):
+      writer.write(Code.drain)
+      writer.write(node.number)
+      writer.write(isDrained)
+    case .recall(let address, let number):
+      writer.write(Code.revoke)
+      address.write(to: &writer)
+      writer.write(number)
+    case .pass(let address, let endedAssignment, let next):
+      writer.write(Code.reassign)
+      address.write(to: &writer)
+      writer.write(optional: endedAssignment) { $0.write($1) }
+      writer.write(optional: next) {
+        $0.write($1.node.number)
+        $0.write($1.life)
+        $0.write($1.linger.nanoseconds)
+        $1.reason.write(to: &$0)
+      }
+    }
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let code = try reader.readUInt8()
+    switch code {
+    case Code.define: self = .define(try ServiceAddress(from: &reader))
+    case Code.remove: self = .remove(try IPAddress(from: &reader))
+    case Code.move:
+      let address = try IPAddress(from: &reader)
+      self = .move(address, to: NodeID(try reader.readUInt64()))
+    case Code.drain:
+      let node = NodeID(try reader.readUInt64())
+      self = .drain(node, try reader.readBool())
+    case Code.revoke:
+      let address = try IPAddress(from: &reader)
+      self = .recall(address, try reader.readUInt64())
+    case Code.reassign:
+      let address = try IPAddress(from: &reader)
+      let endedAssignment = try reader.readBool() ? try reader.readUInt64() : nil
+      self = .pass(
+        address, over: endedAssignment,
+        next: try reader.readBool() ? try Assignment(from: &reader) : nil)
+    default: throw .unknown("operation on an address", value: UInt64(code))
+    }
+  }
+}
+
+extension ServiceAddressOperation.Assignment {
+  fileprivate init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let node = NodeID(try reader.readUInt64())
+    let incarnation = try reader.readUInt64()
+    let linger = try TimeSpan(lingerFrom: &reader)
+    self.init(
+      node: node, life: incarnation, linger: linger, reason: try AssignmentReason(from: &reader))
+  }
+}

@@ -1,0 +1,136 @@
+internal import BinaryCodec
+package import Determinism
+package import NetworkTypes
+
+/// The settings of a service address that require feature level 4.
+package struct ServiceAddressOptions: Hashable, Sendable {
+  /// A failed claim or verify hook makes the node unhealthy for this address.
+  package var hookFailureCounts = false
+  /// If nil, `defaultHookTimeout` applies.
+  package var hookTimeout: TimeSpan?
+  /// How often the holder runs the hook with `verify`. Nil disables verification.
+  package var verifyInterval: TimeSpan?
+  package var unit: ManagedUnit?
+  /// Further addresses that are claimed and released together with this one.
+  package var group: [IPAddress] = []
+  package var balancer: Balancer?
+
+  package static let defaultHookTimeout = TimeSpan.seconds(10)
+  package static var maxGroupedAddresses: Int { Limits.groupedAddresses }
+
+  package init() {}
+}
+
+/// A systemd unit that runs only on the node that holds its service address.
+package struct ManagedUnit: Hashable, Sendable {
+  package let name: String
+  /// The unit is killed if it has not stopped this many seconds after the assignment ends.
+  package let stopSeconds: UInt8
+
+  package init(_ name: String, stopSeconds: UInt8) {
+    self.name = name
+    self.stopSeconds = stopSeconds
+  }
+
+  package var stopTimeout: TimeSpan { .seconds(UInt64(stopSeconds)) }
+
+  /// Returns the unit name with its `.service` suffix, or nil if `text` is not a valid name.
+  package static func fullName(_ text: String) -> String? {
+    let name = text.hasSuffix(".service") ? text : text + ".service"
+    let plain = String(name.map { $0 == "@" ? "_" : $0 })
+    return ServiceAddress.isName(plain) && !name.hasPrefix("-") ? name : nil
+  }
+}
+
+/// Forwards one port of an address to backends, in the holder's kernel.
+package struct Balancer: Hashable, Sendable {
+  /// A server, written `10.0.0.5:8080` or with a weight, `10.0.0.5:8080=3`.
+  package struct Backend: Hashable, Sendable, CustomStringConvertible {
+    package let address: IPAddress
+    package let port: UInt16
+    /// A weight of 0 drains the backend: it keeps its connections and gets no new ones.
+    package var weight: UInt8 = 1
+
+    package init?(_ text: some StringProtocol) {
+      let parts = text.split(separator: "=", omittingEmptySubsequences: false)
+      guard parts.count <= 2, let hostPort = HostPort(Substring(parts[0])),
+        let address = IPAddress(hostPort.host), let weight = parts.count == 2 ? UInt8(parts[1]) : 1,
+        weight <= Limits.backendWeight
+      else { return nil }
+      (self.address, port, self.weight) = (address, hostPort.port, weight)
+    }
+
+    package var endpoint: String { "\(HostPort(host: "\(address)", port: port))" }
+    package var description: String { endpoint + (weight == 1 ? "" : "=\(weight)") }
+  }
+
+  package let port: UInt16
+  package let isUDP: Bool
+  /// The seed of the hash that assigns connections to backends. Identical on every node.
+  package let seed: UInt32
+  package var backends: [Backend] = []
+  /// The values of the keys with this prefix are further backends.
+  package var prefix: String?
+  /// `tcp`, or the path of an HTTP check. If nil, backends are not checked.
+  package var check: String?
+
+  package static var maxBackends: Int { Limits.backends }
+
+  package init(on address: IPAddress, port: UInt16, isUDP: Bool) {
+    self.init(port: port, isUDP: isUDP, seed: Checksum.crc32c(Array(address.bytes)))
+  }
+
+  fileprivate init(port: UInt16, isUDP: Bool, seed: UInt32) {
+    (self.port, self.isUDP, self.seed) = (port, isUDP, seed)
+  }
+}
+
+extension ServiceAddressOptions {
+  var encodedSize: Int { 256 + 32 * (balancer?.backends.count ?? 0) }
+
+  func write(to writer: inout ByteWriter) {
+    writer.write(hookFailureCounts)
+    for span in [hookTimeout, verifyInterval] {
+      writer.write(optional: span) { $0.write($1.nanoseconds) }
+    }
+    writer.write(optional: unit) {
+      $0.write(text: $1.name)
+      $0.write($1.stopSeconds)
+    }
+    writer.write(UInt32(group.count))
+    for address in group { address.write(to: &writer) }
+    writer.write(optional: balancer) { writer, balancer in
+      writer.write(balancer.port)
+      writer.write(balancer.isUDP)
+      writer.write(balancer.seed)
+      writer.write(UInt32(balancer.backends.count))
+      for backend in balancer.backends { writer.write(text: "\(backend)") }
+      for text in [balancer.prefix, balancer.check] {
+        writer.write(optional: text) { $0.write(text: $1) }
+      }
+    }
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    hookFailureCounts = try reader.readBool()
+    hookTimeout = try reader.readBool() ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
+    verifyInterval = try reader.readBool() ? TimeSpan(nanoseconds: try reader.readUInt64()) : nil
+    if let name = try reader.readOptionalText() {
+      unit = ManagedUnit(name, stopSeconds: try reader.readUInt8())
+    }
+    for _ in 0..<(try reader.readCount(limit: Limits.groupedAddresses)) {
+      group.append(try IPAddress(from: &reader))
+    }
+    guard try reader.readBool() else { return }
+    var decoded = Balancer(
+      port: try reader.readUInt16(), isUDP: try reader.readBool(), seed: try reader.readUInt32())
+    for _ in 0..<(try reader.readCount(limit: Limits.backends)) {
+      guard let backend = Balancer.Backend(try reader.readText(limit: Limits.name)) else {
+        throw .inconsistent("a backend is not a valid address and port")
+      }
+      decoded.backends.append(backend)
+    }
+    (decoded.prefix, decoded.check) = (try reader.readOptionalText(), try reader.readOptionalText())
+    balancer = decoded
+  }
+}

@@ -1,0 +1,111 @@
+public import Determinism
+public import NetworkTypes
+public import RaftTypes
+
+/// A request to the leader about service addresses.
+public enum ServiceAddressRequest: Hashable, Sendable {
+  /// Reads the status of all addresses and candidate nodes, for operators.
+  case overview
+  /// Reports a node's health and requests renewal of its assignments.
+  case report(CandidateReport)
+}
+
+/// The response to a `ServiceAddressRequest`.
+public enum ServiceAddressResponse: Hashable, Sendable {
+  case overview(ServiceAddressOverview)
+  /// The numbers of the assignments that the node may keep for one sublease period, counted from
+  /// when it sent the request.
+  case allowed([UInt64])
+}
+
+/// Whether a node could hold an address.
+public struct ServiceHealth: Hashable, Sendable {
+  /// The health of a node with respect to one service address.
+  public enum State: String, CaseIterable, Hashable, Sendable {
+    case healthy
+    /// The node's instance of the service fails its health check.
+    case failing
+    /// The node's host cannot configure the address.
+    case unable
+
+    var code: UInt8 {
+      switch self {
+      case .healthy: 1
+      case .failing: 2
+      case .unable: 3
+      }
+    }
+  }
+
+  public var state: State
+  /// A description of the problem for operators. Empty if healthy.
+  public var remark: String
+
+  public init(_ state: State, _ remark: String = "") {
+    self.state = state
+    self.remark = remark
+  }
+}
+
+extension ServiceHealth.State: ByteCodedEnum { static let codeName = "health" }
+
+/// The status that a node able to hold addresses sends to the leader, several times per sublease
+/// period.
+public struct CandidateReport: Hashable, Sendable {
+  /// The process incarnation, chosen randomly at each start.
+  public var life: UInt64
+  /// How long the node may keep serving an address after its last renewal request.
+  public var linger: TimeSpan
+  /// The numbers of the assignments that the node has released.
+  public var released: [UInt64] = []
+  /// The node's health for each address. The node cannot hold addresses that are not listed.
+  public var health = SortedMap<IPAddress, ServiceHealth>()
+
+  public init(life incarnation: UInt64, linger: TimeSpan) {
+    self.life = incarnation
+    self.linger = linger
+  }
+}
+
+/// The service address table and the leader's view of the candidate nodes.
+public struct ServiceAddressOverview: Hashable, Sendable {
+  /// A node that could hold addresses.
+  public struct Candidate: Hashable, Sendable {
+    public let node: NodeID
+    public let isDrained: Bool
+    /// Time since the leader last received a report from the node, or nil if there was none in this
+    /// term.
+    public let heardMillisecondsAgo: UInt64?
+    public let health: SortedMap<IPAddress, ServiceHealth>
+
+    public init(
+      node: NodeID, isDrained: Bool, heardMillisecondsAgo: UInt64?,
+      health: SortedMap<IPAddress, ServiceHealth>
+    ) {
+      self.node = node
+      self.isDrained = isDrained
+      self.heardMillisecondsAgo = heardMillisecondsAgo
+      self.health = health
+    }
+  }
+
+  /// A service address and its remaining failure tolerance.
+  public struct AddressStatus: Hashable, Sendable {
+    public let entry: ServiceAddressEntry
+    /// How many more nodes can fail before none is left to hold the address.
+    public let mayFail: UInt64
+
+    public init(entry: ServiceAddressEntry, mayFail: UInt64) {
+      self.entry = entry
+      self.mayFail = mayFail
+    }
+  }
+
+  public let lines: [AddressStatus]
+  public let candidates: [Candidate]
+
+  public init(lines: [AddressStatus], candidates: [Candidate]) {
+    self.lines = lines
+    self.candidates = candidates
+  }
+}

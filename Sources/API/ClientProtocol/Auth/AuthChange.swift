@@ -1,0 +1,156 @@
+internal import BinaryCodec
+
+/// A change to users, roles or permissions. All changes in one command are applied atomically.
+public enum AuthChange: Hashable, Sendable {
+  /// Requires all clients to authenticate.
+  case enable
+  case disable
+  /// - Parameter password: Nil for a user that can authenticate only by certificate.
+  case addUser(String, password: PasswordRecord?)
+  case setPassword(String, PasswordRecord?)
+  case removeUser(String)
+  case grant(role: String, to: String)
+  case revoke(role: String, from: String)
+  case addRole(String)
+  case removeRole(String)
+  /// Grants a permission, replacing any that the role has for exactly the same range.
+  case permit(role: String, Permission)
+  case forbid(role: String, KeyRange)
+
+  /// The name of the superuser role, and of the user that always has it.
+  public static let root = "root"
+
+  /// Returns whether `text` is a valid user or role name. Only printable ASCII is allowed, so that
+  /// names sort identically in every build. Colons are excluded because they end the user name in
+  /// HTTP Basic authentication.
+  public static func isName(_ text: String) -> Bool {
+    (1...Limits.userName).contains(text.utf8.count)
+      && text.utf8.allSatisfy { 0x20...0x7e ~= $0 && $0 != UInt8(ascii: ":") }
+      && text.utf8.first != 0x20 && text.utf8.last != 0x20
+  }
+}
+
+/// The reason a change to users or roles was rejected.
+public enum AuthChangeError: UInt8, Error, CaseIterable, Hashable, Sendable {
+  case userExists = 1
+  case noSuchUser = 2
+  case roleExists = 3
+  case noSuchRole = 4
+  case roleNotGranted = 5
+  case permissionNotGranted = 6
+  /// Authentication cannot be enabled without a root user.
+  case noRoot = 7
+  /// The root user lacks the root role.
+  case rootLacksRole = 8
+  /// The root user has no password.
+  case rootLacksPassword = 9
+  /// The change would lock out the root user while authentication is enabled.
+  case rootIsNeeded = 10
+  case tooMany = 11
+  case badName = 12
+  case emptyRange = 13
+}
+
+extension AuthChange {
+  private enum Code {
+    static let enable: UInt8 = 1
+    static let disable: UInt8 = 2
+    static let addUser: UInt8 = 3
+    static let setPassword: UInt8 = 4
+    static let removeUser: UInt8 = 5
+    static let grant: UInt8 = 6
+    static let revoke: UInt8 = 7
+    static let addRole: UInt8 = 8
+    static let removeRole: UInt8 = 9
+    static let permit: UInt8 = 10
+    static let forbid: UInt8 = 11
+  }
+
+  func write(to writer: inout ByteWriter) {
+    switch self {
+    case .enable: writer.write(Code.enable)
+    case .disable: writer.write(Code.disable)
+    case .addUser(let user, let password): write(Code.addUser, user, password, to: &writer)
+    case .setPassword(let user, let password):
+      write(Code.setPassword, user, password, to: &writer)
+    case .removeUser(let user):
+      writer.write(Code.removeUser)
+      writer.write(text: user)
+    case .grant(let role, let user): write(Code.grant, role, user, to: &writer)
+    case .revoke(let role, let user): write(Code.revoke, role, user, to: &writer)
+    case .addRole(let role):
+      writer.write(Code.addRole)
+      writer.write(text: role)
+    case .removeRole(let role):
+      writer.write(Code.removeRole)
+      writer.write(text: role)
+    case .permit(let role, let permission):
+      writer.write(Code.permit)
+      writer.write(text: role)
+      permission.write(to: &writer)
+    case .forbid(let role, let range):
+      writer.write(Code.forbid)
+      writer.write(text: role)
+      range.write(to: &writer)
+    }
+  }
+
+  private func write(
+    _ code: UInt8, _ user: String, _ password: PasswordRecord?, to writer: inout ByteWriter
+  ) {
+    writer.write(code)
+    writer.write(text: user)
+    writer.write(optional: password) { $1.write(to: &$0) }
+  }
+
+  private func write(_ code: UInt8, _ role: String, _ user: String, to writer: inout ByteWriter) {
+    writer.write(code)
+    writer.write(text: role)
+    writer.write(text: user)
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    func text() throws(BinaryDecodingError) -> String {
+      try reader.readText(limit: Limits.userName)
+    }
+    let code = try reader.readUInt8()
+    switch code {
+    case Code.enable: self = .enable
+    case Code.disable: self = .disable
+    case Code.addUser:
+      let user = try text()
+      self = .addUser(
+        user, password: try reader.readBool() ? try PasswordRecord(from: &reader) : nil)
+    case Code.setPassword:
+      let user = try text()
+      self = .setPassword(
+        user, try reader.readBool() ? try PasswordRecord(from: &reader) : nil)
+    case Code.removeUser: self = .removeUser(try text())
+    case Code.grant: self = .grant(role: try text(), to: try text())
+    case Code.revoke: self = .revoke(role: try text(), from: try text())
+    case Code.addRole: self = .addRole(try text())
+    case Code.removeRole: self = .removeRole(try text())
+    case Code.permit:
+      let role = try text()
+      self = .permit(role: role, try Permission(from: &reader))
+    case Code.forbid:
+      let role = try text()
+      self = .forbid(role: role, try KeyRange(from: &reader))
+    default: throw .unknown("auth change", value: UInt64(code))
+    }
+  }
+}
+
+extension [AuthChange] {
+  func write(to writer: inout ByteWriter) {
+    writer.write(UInt32(count))
+    for change in self { change.write(to: &writer) }
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    self = []
+    for _ in 0..<(try reader.readCount(limit: Limits.authChanges)) {
+      append(try AuthChange(from: &reader))
+    }
+  }
+}

@@ -1,0 +1,69 @@
+public import BinaryCodec
+
+/// The identity behind a request, as authenticated by the node that received it. Anonymous requests
+/// use `nil`.
+///
+/// The enum is indirect, so that an anonymous call stores only a null reference.
+public indirect enum Caller: Hashable, Sendable {
+  /// The cluster itself, for internal requests such as timer-driven proposals.
+  case cluster
+  /// - Parameter password: The version of the password that was used (`UserView.password`), so that
+  ///   changing the password revokes earlier logins. 0 for certificate authentication.
+  case user(String, password: UInt64)
+
+  /// The user name, which owns sessions and idempotency keys. Nil for the cluster.
+  public var name: String? {
+    if case .user(let name, _) = self { name } else { nil }
+  }
+}
+
+extension Caller {
+  private enum Code {
+    static let cluster: UInt8 = 1
+    static let user: UInt8 = 2
+  }
+
+  var encodedSize: Int {
+    if case .user(let name, _) = self { 13 + name.utf8.count } else { 1 }
+  }
+
+  func write(to writer: inout ByteWriter) {
+    switch self {
+    case .cluster: writer.write(Code.cluster)
+    case .user(let name, let password):
+      writer.write(Code.user)
+      writer.write(text: name)
+      writer.write(password)
+    }
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let code = try reader.readUInt8()
+    switch code {
+    case Code.cluster: self = .cluster
+    case Code.user:
+      let name = try reader.readText(limit: Limits.userName)
+      self = .user(name, password: try reader.readUInt64())
+    default: throw .unknown("caller", value: UInt64(code))
+    }
+  }
+}
+
+extension Command {
+  /// Inserts `caller` into an encoded command that has no caller yet.
+  public static func signed(_ command: Bytes, by caller: Caller) -> Bytes {
+    // The caller is inserted after the format version and the flags.
+    guard command.count > 2 else { return command }
+    var writer = ByteWriter(capacity: command.count + caller.encodedSize)
+    writer.write(command[command.startIndex])
+    writer.write(command[command.startIndex + 1] | Flag.hasCaller)
+    caller.write(to: &writer)
+    writer.write(raw: command.dropFirst(2))
+    return writer.bytes[...]
+  }
+
+  /// Returns whether an encoded command already includes a caller.
+  public static func isSigned(_ command: Bytes) -> Bool {
+    command.count > 1 && command[command.startIndex + 1] & Flag.hasCaller != 0
+  }
+}

@@ -1,0 +1,35 @@
+package import RaftTypes
+
+/// The interface from the API services to a replica. Only `Sendable` messages cross it, so the
+/// replica may run on another thread.
+///
+/// A port belongs to one `Services` instance; all calls and callbacks happen on that instance's
+/// thread. No method blocks on the replica, and callers must not rely on when a response arrives.
+package protocol ClientCallPort: AnyObject {
+  /// Submits a call. `receiver.deliver` is called exactly once, possibly before this method
+  /// returns. Responses may arrive in any order.
+  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64)
+  /// Opens a watch. The subscriber receives nothing before it requests the first event.
+  func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription
+  /// The node's term, index and revision as last reported: at least those of its last response.
+  var header: ReplyHeader { get }
+
+  /// The current leader, or nil if unknown.
+  var leader: NodeID? { get }
+
+  /// Whether the node's state may be older than a state it has already served, as after a restart.
+  /// Stale reads wait until this is false.
+  var isReplayingLog: Bool { get }
+}
+
+extension ClientCallPort {
+  /// The default, for ports without persistent state.
+  package var isReplayingLog: Bool { false }
+}
+
+/// Receives the reply to a submitted call. The port retains the receiver until delivery, even if
+/// the reply is no longer needed.
+package protocol ReplyReceiver: AnyObject {
+  /// - Parameter tag: The tag that was passed to `submit`.
+  func deliver(_ reply: ClientReply, tag: UInt64)
+}

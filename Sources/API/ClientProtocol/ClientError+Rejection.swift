@@ -1,0 +1,104 @@
+extension ClientError {
+  /// Converts a state machine rejection into a client error. The rejected request itself changed
+  /// nothing.
+  public init(_ rejection: StoreRejection) {
+    let (code, message): (Code, String) =
+      switch rejection {
+      case .compacted(let oldest):
+        (.compacted, "the requested revision was compacted; the oldest kept is \(oldest.number)")
+      case .futureRevision(let current):
+        (.futureRevision, "that revision does not exist yet; the newest is \(current.number)")
+      case .duplicateKey: (.badRequest, "the transaction writes the same key more than once")
+      case .sessionExpired:
+        (.sessionExpired, "the session is unknown or has expired; open a new one")
+      case .staleSequence(let last):
+        (.badRequest, "this session has already used sequence number \(last); use a higher one")
+      case .answerForgotten(let revision):
+        (.badRequest, "already applied at revision \(revision.number); its response was not kept")
+      case .tooManySessions(let limit):
+        (.overloaded, "the limit of \(limit) sessions is reached; retry after some have expired")
+      case .answerTooLong(let limit):
+        (.tooLarge, "the response would exceed \(limit) bytes; use a smaller range or a limit")
+      case .comparesTooMuch(let limit):
+        (
+          .tooLarge,
+          "the comparisons and reads of old revisions would scan more than \(limit) keys; "
+            + "use smaller ranges, or compare mod_revision against a known revision with 'less'"
+        )
+      case .leaseNotFound(let lease):
+        (.leaseNotFound, "the lease \(lease.number) does not exist; grant one first")
+      case .lockLost:
+        (.lockLost, "the fencing token is stale: the lock was released, or has another holder")
+      case .leaseExists(let lease): (.leaseExists, "lease \(lease.number) already exists")
+      case .tooManyLeases(let limit):
+        (.overloaded, "the lease quota (at most \(limit)) is used up; revoke some, or retry later")
+      case .notANumber: (.notANumber, "the key's value is not an integer; nothing was added")
+      case .numberTooLarge: (.notANumber, "the sum does not fit into 64 bits; nothing was added")
+      case .keyReused:
+        (.operationDiffers, "this Idempotency-Key was used for another write; use a new one")
+      case .settled:
+        (.settled, "this Idempotency-Key was already marked as not applied; retry with a new one")
+      case .tooManyOperations(let wait):
+        (
+          .overloaded,
+          "too many Idempotency-Keys; retry when the oldest expires in \(wait / 1000 + 1) s"
+        )
+      case .serviceNotFound: (.notFound, "no such service address; see `kvctl address ls`")
+      case .serviceConflict: (.badRequest, Self.serviceConflict)
+      case .tooManyServices(let limit):
+        (.badRequest, "the limit of \(limit) service addresses is reached: remove one first")
+      case .notSignedIn:
+        (.unauthenticated, "authentication is required; use `kvctl login` or `curl -u NAME`")
+      case .signInAgain:
+        (.unauthenticated, "the user was removed or the password changed; log in again")
+      case .forbidden(let privilege): (.permissionDenied, privilege.denialMessage)
+      case .rights(let error): error.codeAndMessage
+      // Version 0.2.0 clients retry without their Idempotency-Key only if the message names that
+      // header.
+      case .malformed:
+        (
+          .badRequest,
+          "this request, or its Idempotency-Key, needs a higher cluster feature level; run "
+            + "`kvctl cluster upgrade` once every node runs the new version"
+        )
+      }
+    self.init(
+      code, message, outcome: Self.outcome(of: rejection), retryable: rejection.isTemporary)
+  }
+
+  /// Returns whether the write in a rejected request is known to have been applied.
+  private static func outcome(of rejection: StoreRejection) -> Outcome {
+    switch rejection {
+    // The first request with this sequence number applied the write.
+    case .answerForgotten: .applied
+    // An earlier request with this sequence number may have been applied.
+    case .staleSequence: .unknown
+    case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .tooManySessions,
+      .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists, .tooManyLeases,
+      .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
+      .tooManyServices, .serviceConflict, .notSignedIn, .signInAgain, .forbidden, .rights,
+      .comparesTooMuch:
+      .notApplied
+    }
+  }
+
+  private static let serviceConflict =
+    "a grouped address or a systemd unit can belong to only one service address. The group, "
+    + "unit and stop timeout cannot be changed; remove the service address (`kvctl address "
+    + "rm`) and add it again"
+}
+
+extension StoreRejection {
+  /// Whether the rejection is due to a capacity limit, so that a retry may succeed.
+  public var isTemporary: Bool {
+    switch self {
+    case .tooManySessions, .tooManyLeases, .tooManyOperations: true
+    case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .staleSequence,
+      .answerForgotten, .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
+      .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
+      .serviceConflict,
+      .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch:
+      false
+    }
+  }
+}

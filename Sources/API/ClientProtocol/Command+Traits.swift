@@ -1,0 +1,120 @@
+package import BinaryCodec
+package import RaftTypes
+
+// Per-operation metadata, shared by the feature level check, the authorizer, the memory limit and
+// the audit log.
+extension Command.Operation {
+  /// The properties of a kind of command.
+  package struct Traits {
+    /// The lowest feature level at which all members can apply the operation.
+    package let level: FeatureLevel
+    /// The operation's name in the audit log.
+    package let auditAction: StaticString
+    /// False for housekeeping that is frequent and changes no data.
+    package var isAudited = true
+  }
+
+  /// An access that a command may perform and therefore needs permission for.
+  package enum Access {
+    case read(KeyRange)
+    /// Writes a key. Only this can make the store grow without bound.
+    case put(Bytes)
+    case delete(KeyRange)
+    /// Changes the lifetime of all keys that are attached to the lease.
+    case lease(LeaseID)
+    /// Deletes the key of a lock's holder, and revokes its lease.
+    case release(LockGuard)
+    /// Affects all users.
+    case cluster
+  }
+
+  package var traits: Traits {
+    switch self {
+    case .put(let put) where put.origin != nil, .putFor(let put, _) where put.origin != nil:
+      Traits(level: FeatureLevel(4), auditAction: "put")
+    case .transaction(let transaction) where transaction.importsKeys:
+      Traits(level: FeatureLevel(4), auditAction: "transaction")
+    case .put: Traits(level: .first, auditAction: "put")
+    case .delete: Traits(level: .first, auditAction: "delete")
+    case .transaction: Traits(level: .first, auditAction: "transaction")
+    case .compact: Traits(level: .first, auditAction: "compact")
+    case .session: Traits(level: .first, auditAction: "lease", isAudited: false)
+    case .putFor: Traits(level: FeatureLevel(2), auditAction: "put")
+    case .add: Traits(level: FeatureLevel(2), auditAction: "add")
+    case .lease(.grant): Traits(level: FeatureLevel(2), auditAction: "grant a lease")
+    case .lease(.revoke): Traits(level: FeatureLevel(2), auditAction: "end a lease")
+    case .lease, .settle: Traits(level: FeatureLevel(2), auditAction: "lease", isAudited: false)
+    case .release: Traits(level: FeatureLevel(2), auditAction: "release")
+    case .service(.define(let service)) where service.needsLevel4:
+      Traits(level: FeatureLevel(4), auditAction: "change addresses")
+    case .service: Traits(level: FeatureLevel(2), auditAction: "change addresses")
+    case .raiseRevision: Traits(level: FeatureLevel(3), auditAction: "raise the revision")
+    case .rights: Traits(level: FeatureLevel(3), auditAction: "change users")
+    }
+  }
+
+  /// Whether any access satisfies `predicate`. Both branches of a transaction count.
+  ///
+  /// The order is fixed: it decides which missing permission a rejection names on every replica.
+  package func hasAccess(where predicate: (Access) -> Bool) -> Bool {
+    switch self {
+    case .put(let put), .putFor(let put, _):
+      predicate(.put(put.key)) || (put.wantsPrevious && predicate(.read(.key(put.key))))
+        || put.lease.map { predicate(.lease($0)) } == true
+        // Setting the create revision could steal a lock from its holder.
+        || (put.origin != nil && predicate(.cluster))
+    case .delete(let delete):
+      predicate(.delete(delete.range)) || (delete.wantsPrevious && predicate(.read(delete.range)))
+    case .transaction(let transaction):
+      transaction.compare.contains { predicate(.read($0.range)) }
+        || transaction.success.contains { $0.hasAccess(where: predicate) }
+        || transaction.failure.contains { $0.hasAccess(where: predicate) }
+    case .add(let increment):
+      predicate(.read(.key(increment.key))) || predicate(.put(increment.key))
+    case .lease(.renew(let leases)): leases.contains { predicate(.lease($0)) }
+    case .lease(.revoke(let lease)): predicate(.lease(lease))
+    case .release(let lock): predicate(.release(lock))
+    // Sessions and idempotency keys have an owner, which their tables check.
+    case .lease(.grant), .session, .settle, Self.timePasses: false
+    case .lease(.pass), .compact, .raiseRevision, .service, .rights: predicate(.cluster)
+    }
+  }
+
+  /// Whether the operation may write a key, so that a leader at its memory limit must reject it.
+  package var addsData: Bool { hasAccess { if case .put = $0 { true } else { false } } }
+}
+
+extension Transaction {
+  /// Whether neither branch has a put or a delete.
+  package var isReadOnly: Bool {
+    !hasStep { step in
+      switch step {
+      case .put, .delete: true
+      case .range, .transaction: false
+      }
+    }
+  }
+
+  fileprivate var importsKeys: Bool {
+    hasStep { if case .put(let put) = $0 { put.origin != nil } else { false } }
+  }
+
+  private func hasStep(where predicate: (Step) -> Bool) -> Bool {
+    func matches(_ step: Step) -> Bool {
+      guard case .transaction(let nested) = step else { return predicate(step) }
+      return nested.hasStep(where: predicate)
+    }
+    return success.contains(where: matches) || failure.contains(where: matches)
+  }
+}
+
+extension Transaction.Step {
+  package func hasAccess(where predicate: (Command.Operation.Access) -> Bool) -> Bool {
+    switch self {
+    case .put(let put): Command.Operation.put(put).hasAccess(where: predicate)
+    case .delete(let delete): Command.Operation.delete(delete).hasAccess(where: predicate)
+    case .range(let query): predicate(.read(query.range))
+    case .transaction(let inner): Command.Operation.transaction(inner).hasAccess(where: predicate)
+    }
+  }
+}

@@ -1,0 +1,198 @@
+public import BinaryCodec
+public import RaftTypes
+
+/// A read-only query other than a key range.
+public enum StateQuery: Hashable, Sendable {
+  /// A lease's remaining TTL and one page of its keys, starting after `keysAfter`.
+  case lease(LeaseID, keysAfter: Bytes = [])
+  /// Leases with a greater ID, in ascending order.
+  case leases(after: LeaseID?)
+  /// The status of the write with this idempotency key, first sent `sentAgo` milliseconds ago.
+  case operation(Bytes, sentAgo: UInt64)
+  /// Reads several keys at a single revision.
+  case keys([Bytes])
+  /// The store's revision at the given time.
+  case revision(at: LogTime)
+  /// The time at which the given revision was written.
+  case writing(of: Revision)
+  /// All users, roles and permissions.
+  case rights
+}
+
+/// The result of a `StateQuery`.
+public enum StateQueryResult: Hashable, Sendable {
+  /// - Parameter more: Whether the lease has more keys after this page.
+  case lease(LeaseView, more: Bool)
+  /// - Parameter more: Whether more leases follow this page.
+  case leases([LeaseView], more: Bool)
+  case operation(IdempotentWriteStatus)
+  /// The keys in request order, omitting those that do not exist.
+  case keys(RangeResult)
+  /// A revision and its write time, or nil if that is no longer recorded.
+  case moment(RevisionTimestamp?)
+  case rights(AuthView)
+}
+
+/// A revision and the second in which it was written.
+public struct RevisionTimestamp: Hashable, Sendable {
+  public let revision: Revision
+  /// The write time, rounded down to a whole second.
+  public let time: LogTime
+
+  public init(revision: Revision, time: LogTime) {
+    self.revision = revision
+    self.time = time
+  }
+}
+
+extension StateQuery {
+  private enum Code {
+    static let lease: UInt8 = 1
+    static let leases: UInt8 = 2
+    static let operation: UInt8 = 3
+    static let keys: UInt8 = 4
+    static let revision: UInt8 = 5
+    static let writeTime: UInt8 = 6
+    static let permissions: UInt8 = 7
+  }
+
+  var encodedSize: Int {
+    switch self {
+    case .leases, .revision, .writing, .rights: 9
+    case .lease(_, let key): 13 + key.count
+    case .operation(let name, _): 13 + name.count
+    case .keys(let keys): keys.reduce(5) { $0 + 4 + $1.count }
+    }
+  }
+
+  func write(to writer: inout ByteWriter) {
+    switch self {
+    case .lease(let lease, let key):
+      writer.write(Code.lease)
+      writer.write(lease.number)
+      writer.write(sized: key)
+    case .leases(let after):
+      writer.write(Code.leases)
+      writer.write(after?.number ?? 0)
+    case .operation(let name, let sentAgo):
+      writer.write(Code.operation)
+      writer.write(sized: name)
+      writer.write(sentAgo)
+    case .keys(let keys):
+      writer.write(Code.keys)
+      writer.write(UInt32(keys.count))
+      for key in keys { writer.write(sized: key) }
+    case .revision(let time):
+      writer.write(Code.revision)
+      writer.write(time.milliseconds)
+    case .writing(let revision):
+      writer.write(Code.writeTime)
+      writer.write(revision.number)
+    case .rights: writer.write(Code.permissions)
+    }
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let code = try reader.readUInt8()
+    switch code {
+    case Code.lease:
+      let lease = LeaseID(try reader.readUInt64())
+      self = .lease(lease, keysAfter: try reader.readSized(limit: Limits.bytes))
+    case Code.leases:
+      let after = try reader.readUInt64()
+      self = .leases(after: after == 0 ? nil : LeaseID(after))
+    case Code.operation:
+      let name = try reader.readSized(limit: Limits.name)
+      self = .operation(name, sentAgo: try reader.readUInt64())
+    case Code.keys:
+      var keys: [Bytes] = []
+      for _ in 0..<(try reader.readCount(limit: Limits.steps)) {
+        keys.append(try reader.readSized(limit: Limits.bytes))
+      }
+      self = .keys(keys)
+    case Code.revision: self = .revision(at: LogTime(milliseconds: try reader.readUInt64()))
+    case Code.writeTime: self = .writing(of: Revision(try reader.readUInt64()))
+    case Code.permissions: self = .rights
+    default: throw .unknown("question", value: UInt64(code))
+    }
+  }
+}
+
+extension StateQueryResult {
+  private enum Code {
+    static let lease: UInt8 = 1
+    static let leases: UInt8 = 2
+    static let operation: UInt8 = 3
+    static let keys: UInt8 = 4
+    static let timestamp: UInt8 = 5
+    static let permissions: UInt8 = 6
+  }
+
+  var encodedSize: Int {
+    switch self {
+    case .lease(let lease, _): 2 + lease.encodedSize
+    case .leases(let leases, _): leases.reduce(6) { $0 + $1.encodedSize }
+    case .operation: 10
+    case .keys(let found): 1 + found.encodedSize
+    case .moment: 18
+    case .rights(let permissions): 1 + permissions.encodedSize
+    }
+  }
+
+  func write(to writer: inout ByteWriter) {
+    switch self {
+    case .lease(let lease, let more):
+      writer.write(Code.lease)
+      writer.write(more)
+      lease.write(to: &writer)
+    case .leases(let leases, let more):
+      writer.write(Code.leases)
+      writer.write(more)
+      writer.write(UInt32(leases.count))
+      for lease in leases { lease.write(to: &writer) }
+    case .operation(let status):
+      writer.write(Code.operation)
+      status.write(to: &writer)
+    case .keys(let found):
+      writer.write(Code.keys)
+      found.write(to: &writer)
+    case .moment(let timestamp):
+      writer.write(Code.timestamp)
+      writer.write(optional: timestamp) {
+        $0.write($1.revision.number)
+        $0.write($1.time.milliseconds)
+      }
+    case .rights(let permissions):
+      writer.write(Code.permissions)
+      permissions.write(to: &writer)
+    }
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let code = try reader.readUInt8()
+    switch code {
+    case Code.lease:
+      let more = try reader.readBool()
+      self = .lease(try LeaseView(from: &reader), more: more)
+    case Code.leases:
+      let more = try reader.readBool()
+      var leases: [LeaseView] = []
+      for _ in 0..<(try reader.readCount(limit: Limits.leases)) {
+        leases.append(try LeaseView(from: &reader))
+      }
+      self = .leases(leases, more: more)
+    case Code.operation: self = .operation(try IdempotentWriteStatus(from: &reader))
+    case Code.keys: self = .keys(try RangeResult(from: &reader))
+    case Code.permissions: self = .rights(try AuthView(from: &reader))
+    case Code.timestamp:
+      guard try reader.readBool() else {
+        self = .moment(nil)
+        return
+      }
+      let revision = Revision(try reader.readUInt64())
+      self = .moment(
+        RevisionTimestamp(revision: revision, time: LogTime(milliseconds: try reader.readUInt64())))
+    default: throw .unknown("finding", value: UInt64(code))
+    }
+  }
+}

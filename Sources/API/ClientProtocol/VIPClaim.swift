@@ -1,0 +1,90 @@
+public import BinaryCodec
+public import Determinism
+public import RaftTypes
+
+/// The mechanism that takes the virtual IP away from a node that cannot release it itself.
+public enum FencingTier: String, CaseIterable, Hashable, Sendable {
+  /// The node never acquires the virtual IP.
+  case none
+  /// A loopback socket, which only one process can bind and which closes when that process exits.
+  case loopback
+  /// The kernel's address lifetime, with a resolution of whole seconds.
+  case lifetime
+  /// A packet filter with a timeout, with a resolution of milliseconds.
+  case gate
+  /// An operator-supplied program moves the address. Assigning it to one node must remove it from
+  /// all others.
+  case command
+
+  /// The tier's wire code, independent of the order of the cases.
+  package var code: UInt8 {
+    switch self {
+    case .none: 0
+    case .loopback: 1
+    case .lifetime: 2
+    case .gate: 3
+    case .command: 4
+    }
+  }
+}
+
+extension FencingTier: ByteCodedEnum { static let codeName = "address tier" }
+
+/// A leader's claim of the virtual IP, stored in the first entry of its term. Records how long the
+/// leader's host could keep serving the address after contact with it is lost.
+public struct VIPClaim: BinaryCoded, Hashable, Sendable {
+  public let node: NodeID
+  public let tier: FencingTier
+  /// How long the claimant may keep serving the address after its last contact with a quorum,
+  /// measured on its own clock.
+  public let linger: TimeSpan
+
+  public init(node: NodeID, tier: FencingTier, linger: TimeSpan) {
+    self.node = node
+    self.tier = tier
+    self.linger = linger
+  }
+
+  public var encodedSize: Int { 17 }
+
+  public func write(to writer: inout ByteWriter) {
+    writer.write(node.number)
+    tier.write(to: &writer)
+    writer.write(linger.nanoseconds)
+  }
+
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    node = NodeID(try reader.readUInt64())
+    tier = try FencingTier(from: &reader)
+    linger = TimeSpan(nanoseconds: try reader.readUInt64())
+    guard linger <= Limits.linger else {
+      throw .inconsistent("an address claim has an expiry time above the limit")
+    }
+  }
+}
+
+/// A state change of a virtual IP claim. The claimant logs it in the same term as the claim.
+public enum VIPClaimEvent: BinaryCoded, Hashable, Sendable {
+  /// The claimant acquired the address, which implies that all earlier claims had ended.
+  case held
+  /// The claimant released the address and will not acquire it again in this term.
+  case released
+
+  public var encodedSize: Int { 1 }
+
+  public func write(to writer: inout ByteWriter) {
+    switch self {
+    case .held: writer.write(UInt8(1))
+    case .released: writer.write(UInt8(2))
+    }
+  }
+
+  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let code = try reader.readUInt8()
+    switch code {
+    case 1: self = .held
+    case 2: self = .released
+    default: throw .unknown("address action", value: UInt64(code))
+    }
+  }
+}

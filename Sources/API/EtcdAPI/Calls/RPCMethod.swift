@@ -1,0 +1,83 @@
+internal import BinaryCodec
+internal import ClientServices
+
+/// An etcd RPC method, callable over gRPC and through the JSON gateway.
+struct RPCMethod: Sendable {
+  /// The streaming type of an RPC. The raw value is its label in metrics.
+  enum Kind: String {
+    case unary
+    case serverStream = "server_stream"
+    case bidirectional = "bidi_stream"
+  }
+
+  /// `/package.Service/Method`.
+  let path: String
+  /// The method's paths under `/v3`. Empty if the JSON gateway does not expose it.
+  let gatewayPaths: [String]
+  let request: MessageSchema
+  let response: MessageSchema
+  let access: RequiredRole
+  let kind: Kind
+  /// Whether a call may last as long as the client stays connected.
+  let isLongLived: Bool
+  let makeHandler: @Sendable (CallContext, any CallOutput) -> any CallHandler
+
+  /// Whether the method uses the node's state without submitting a read. It must then wait
+  /// explicitly for a restarted node to catch up.
+  private(set) var readsStateDirectly = false
+
+  func readingStateDirectly() -> RPCMethod {
+    var method = self
+    method.readsStateDirectly = true
+    return method
+  }
+
+  var isUnary: Bool { kind == .unary }
+
+  /// Creates a unary method.
+  /// - Parameter blocks: Whether the response depends on other clients, and so may take arbitrarily
+  ///   long.
+  init(
+    _ path: String, at gatewayPaths: String..., request: MessageSchema = .empty,
+    response: MessageSchema = .headerOnly, for access: RequiredRole = .user,
+    blocks: Bool = false,
+    unary:
+      @escaping @Sendable (CallContext, Bytes, @escaping UnaryCall.ResponseHandler)
+      throws(GRPCStatus) -> Void
+  ) {
+    (self.path, self.gatewayPaths, self.request, self.response) = (
+      path, gatewayPaths, request, response
+    )
+    (self.access, kind, isLongLived) = (access, .unary, blocks)
+    makeHandler = { context, output in
+      UnaryCall(output) { message throws(GRPCStatus) in try unary(context, message, output.finish) }
+    }
+  }
+
+  /// Creates a server-streaming method, which sends its responses to the context's output.
+  init(
+    _ path: String, at gatewayPaths: String..., request: MessageSchema = .empty,
+    response: MessageSchema = .headerOnly, for access: RequiredRole = .user,
+    blocks: Bool = false,
+    serverStream: @escaping @Sendable (CallContext, Bytes) throws(GRPCStatus) -> Void
+  ) {
+    (self.path, self.gatewayPaths, self.request, self.response) = (
+      path, gatewayPaths, request, response
+    )
+    (self.access, kind, isLongLived) = (access, .serverStream, blocks)
+    makeHandler = { context, output in
+      UnaryCall(output) { message throws(GRPCStatus) in try serverStream(context, message) }
+    }
+  }
+
+  init(
+    _ path: String, at gatewayPaths: String..., request: MessageSchema, response: MessageSchema,
+    stream: @escaping @Sendable (CallContext, any CallOutput) -> any CallHandler
+  ) {
+    (self.path, self.gatewayPaths, self.request, self.response) = (
+      path, gatewayPaths, request, response
+    )
+    (access, kind, isLongLived) = (.user, .bidirectional, true)
+    makeHandler = stream
+  }
+}

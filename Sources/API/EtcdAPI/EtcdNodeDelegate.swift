@@ -1,0 +1,57 @@
+package import ClientProtocol
+package import KeyValueStore
+package import RaftTypes
+
+/// The node operations that the etcd API needs in addition to `Services`.
+package protocol EtcdNodeDelegate: AnyObject {
+  /// The node's latest term, applied index and revision.
+  var header: ReplyHeader { get }
+  /// Nil if the node does not belong to a cluster.
+  var cluster: ClusterID? { get }
+  /// The oldest revision that can be read here.
+  var oldestRevision: Revision { get }
+  /// The node's local status, obtained without contacting peers.
+  var ownStatus: NodeStatus { get }
+  /// The current leader, or nil if unknown.
+  var leader: NodeID? { get }
+  /// Whether clients must use TLS.
+  var isEncrypted: Bool { get }
+  /// The node's state, at least as new as its last response.
+  var view: AccessControlledView { get }
+  /// The bytes that count against `memory.limit`, and that limit.
+  var memory: (used: UInt64, limit: UInt64) { get }
+
+  /// Runs `work` on another thread, and then `completion` on the server's event loop.
+  func offload<Value: Sendable>(
+    _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void)
+  /// Serializes a freshly opened view as a snapshot file. Returns nil if the state cannot be
+  /// trusted.
+  func snapshot(of view: StoreView) -> (any SnapshotContent)?
+  /// Called after a complete snapshot has been sent to a client.
+  func didSendSnapshot()
+}
+
+/// The contents of a snapshot file, generated incrementally as they are read.
+package protocol SnapshotContent: Sendable {
+  /// The length before compression.
+  var estimatedSize: Int { get }
+  /// The next bytes; nil at the end. It takes a millisecond, so call it on another thread.
+  mutating func next() -> [UInt8]?
+}
+
+/// The operator-configurable settings of the etcd API.
+package struct EtcdSettings: Sendable {
+  /// A request must fit into a log entry, together with the values that `ignore_value` keeps.
+  package static let requestRange = Limits.configuredRequestBytes
+  package static let progressRange = Limits.configuredProgress
+
+  /// The maximum size of a write request, in bytes.
+  package var requestBytes = Limits.requestBytes
+  /// The interval of progress notifications, in milliseconds.
+  package var progress = Limits.progress
+
+  package init() {}
+
+  /// The maximum gRPC message size. As in etcd, about 512 KiB more than a request.
+  var messageBytes: Int { requestBytes + Limits.messageBytes - Limits.requestBytes }
+}

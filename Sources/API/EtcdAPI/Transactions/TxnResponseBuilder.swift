@@ -1,0 +1,132 @@
+internal import BinaryCodec
+internal import ClientProtocol
+
+/// Turns the store's result of a transaction into the one that etcd would return.
+///
+/// The store neither sorts nor filters, and the ranges of a transaction share one page, so that
+/// applying an entry stays cheap on every node. What did not fit is read afterwards from history.
+/// That is exact, because a transaction writes each key at most once: an operation sees the keys
+/// that earlier operations wrote as they are at the transaction's revision, and all other keys as
+/// they were at the revision before.
+struct TxnResponseBuilder {
+  private let result: TransactionResult
+  private let before: Revision
+  private let after: Revision
+  /// The operations that ran, in order, with nested transactions flattened.
+  private var operations: [(request: TxnRequest.Step, result: TransactionResult.StepResult)] = []
+  /// The keys that each entry of `operations` writes.
+  private var writes: [KeyInterval?] = []
+  /// The complete results that are known, by the position of their operation.
+  private var ranges: [Int: RangeResult] = [:]
+  /// The reads that are still needed. `positions` has the operation index for each.
+  private(set) var jobs: [RangeJob] = []
+  private var positions: [Int] = []
+
+  /// - Parameter lacksPrevious: Whether previous values were omitted from the store's result.
+  init(
+    _ request: TxnRequest, _ result: TransactionResult, at revision: Revision, lacksPrevious: Bool
+  ) {
+    self.result = result
+    after = revision
+    before = result.wrote ? Revision(revision.number - 1) : revision
+    flatten(request, result)
+    for (position, operation) in operations.enumerated() {
+      if case (.range(let request), .range(let page)) = operation {
+        complete(page, of: request, at: position)
+      } else if lacksPrevious, let span = operation.request.previousSpan {
+        read(RangeRequest(span: span), segments(of: span, at: position), count: nil, at: position)
+      }
+    }
+  }
+
+  /// Returns whether `result` needs no further reads or sorting, as for nearly all transactions.
+  static func isComplete(_ result: TransactionResult, of request: TxnRequest) -> Bool {
+    zip(result.succeeded ? request.success : request.failure, result.steps).allSatisfy {
+      switch ($0, $1) {
+      case (.range(let request), .range(let page)): request.isPlain && !page.more
+      case (.transaction(let request), .transaction(let result)): isComplete(result, of: request)
+      case _: true
+      }
+    }
+  }
+
+  /// - Parameter read: the results of `jobs`.
+  func response(with read: [KeySelection], _ header: EtcdResponseHeader) -> TxnResponse {
+    var position = -1
+    func completed(_ result: TransactionResult) -> TransactionResult {
+      let steps = result.steps.map { step -> TransactionResult.StepResult in
+        if case .transaction(let nested) = step { return .transaction(completed(nested)) }
+        position += 1
+        return ranges[position].map { .range($0) } ?? step
+      }
+      return TransactionResult(succeeded: result.succeeded, steps: steps)
+    }
+    return TxnResponse(
+      result: completed(result), revision: after, header: header,
+      selections: Dictionary(uniqueKeysWithValues: zip(positions, read)))
+  }
+
+  private mutating func flatten(_ request: TxnRequest, _ result: TransactionResult) {
+    for (step, outcome) in zip(result.succeeded ? request.success : request.failure, result.steps) {
+      if case (.transaction(let request), .transaction(let result)) = (step, outcome) {
+        flatten(request, result)
+      } else {
+        operations.append((step, outcome))
+        writes.append(step.writtenSpan?.interval)
+      }
+    }
+  }
+
+  private mutating func complete(_ page: RangeResult, of request: RangeRequest, at position: Int) {
+    var collector = RangeCollector<KeyValue>(request)
+    for item in page.items where !collector.isSatisfied { collector.add(item) }
+    let isFull = request.isPlain && request.limit > 0 && page.items.count == request.limit
+    guard page.more, !isFull, !collector.isSatisfied else {
+      let (items, more) = collector.finish()
+      // Drop values that were read only for sorting.
+      let resultItems = items.map {
+        KeyValue(
+          key: $0.key, value: request.keysOnly ? [] : $0.value, createRevision: $0.createRevision,
+          modRevision: $0.modRevision, version: $0.version, lease: $0.lease)
+      }
+      ranges[position] = RangeResult(
+        items: resultItems, count: page.count, more: more || page.more,
+        readRevision: page.readRevision)
+      return
+    }
+    let parts =
+      page.readRevision > before
+      ? segments(of: request.span, at: position)
+      : [RangeJob.Segment(range: request.span.interval.range, revision: page.readRevision)]
+    read(request, parts, count: page.count, at: position)
+  }
+
+  private mutating func read(
+    _ request: RangeRequest, _ segments: [RangeJob.Segment], count: UInt64?, at position: Int
+  ) {
+    jobs.append(RangeJob(request: request, segments: segments, count: count))
+    positions.append(position)
+  }
+
+  /// The state of `span` as the operation at `position` saw it; at least one segment.
+  private func segments(of span: KeySpan, at position: Int) -> [RangeJob.Segment] {
+    let whole = span.interval
+    guard writes[position...].contains(where: { $0?.intersection(whole) != nil }) else {
+      return [RangeJob.Segment(range: whole.range, revision: after)]
+    }
+    let written = writes[..<position].compactMap { $0?.intersection(whole) }
+    var segments: [RangeJob.Segment] = []
+    var next: Bytes? = whole.low
+    func extend(to high: Bytes?, at revision: Revision) {
+      guard let part = next.map({ KeyInterval(low: $0, high: high) }), !part.isEmpty else { return }
+      segments.append(RangeJob.Segment(range: part.range, revision: revision))
+      next = high
+    }
+    for interval in written.sorted(by: { $0.low.lexicographicallyPrecedes($1.low) }) {
+      extend(to: interval.low, at: before)
+      extend(to: interval.high, at: after)
+    }
+    extend(to: whole.high, at: before)
+    return segments
+  }
+}

@@ -1,0 +1,71 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import RaftTypes
+
+/// etcd's `ResponseHeader`, the first field of every response.
+struct EtcdResponseHeader {
+  var cluster: UInt64
+  var member: NodeID
+  /// Nil is encoded as 0, which etcd sends in some responses.
+  var revision: Revision?
+  var term: Term
+}
+
+extension ProtobufWriter {
+  mutating func write(_ header: EtcdResponseHeader) {
+    write(1) {
+      $0.write(1, header.cluster)
+      $0.write(2, header.member.number)
+      $0.write(3, header.revision?.number ?? 0)
+      $0.write(4, header.term.number)
+    }
+  }
+
+  /// Writes the header of a response nested in a transaction, which has only a revision.
+  mutating func write(revision: Revision?) {
+    write(1) { $0.write(3, revision?.number ?? 0) }
+  }
+
+  mutating func write(_ field: Int, _ item: some KeyFields, withValue: Bool = true) {
+    begin(field, length: item.messageSize(withValue: withValue))
+    item.withBytes { key, value in
+      if !key.isEmpty { begin(1, length: key.count) }
+      append(raw: key)
+      write(2, item.createRevision.number)
+      write(3, item.modRevision.number)
+      write(4, item.version)
+      guard withValue, !value.isEmpty else { return }
+      begin(5, length: value.count)
+      append(raw: value)
+    }
+    write(6, item.lease?.number ?? 0)
+  }
+
+  /// Writes the fields of a `RangeResponse` that follow its header.
+  mutating func write(_ range: KeySelection) {
+    splice(2, range)
+    write(3, range.more)
+    write(4, range.count)
+  }
+
+  mutating func write(_ range: RangeResult) {
+    for item in range.items { write(2, item) }
+    write(3, range.more)
+    write(4, range.count)
+  }
+
+  mutating func write(_ field: Int, _ event: KeyEvent, at revision: Revision) {
+    write(field) { writer in
+      switch event.kind {
+      case .put(let item): writer.write(2, item)
+      case .delete(let key):
+        writer.write(1, UInt64(1))
+        writer.write(2) {
+          $0.write(1, key)
+          $0.write(3, revision.number)
+        }
+      }
+      if let previous = event.previous { writer.write(3, previous) }
+    }
+  }
+}

@@ -1,0 +1,280 @@
+internal import ClientProtocol
+internal import Glibc
+internal import NIOCore
+
+extension ClientConnection {
+  func deliver(_ reply: ClientReply, tag: UInt64) {
+    precondition(
+      tag >= firstTag && tag - firstTag < UInt64(exchanges.count),
+      "ClientConnection: a reply for \(tag); open are \(exchanges.count) from \(firstTag)")
+    guard tag != firstTag else { return deliverOldest(reply) }
+    let index = exchanges.index(exchanges.startIndex, offsetBy: Int(tag - firstTag))
+    guard case .waiting(let renderer, let start) = exchanges[index].state else {
+      preconditionFailure("ClientConnection: a second reply for \(tag)")
+    }
+    server.metrics.recordReply(renderer, start, exchanges[index].bufferedBytes)
+    exchanges[index].bufferedBytes = 0
+    exchanges[index].state = .responseReady(.reply(reply, renderer))
+    if context != nil { buffer(reply, at: index) }
+  }
+
+  // Fast path: most replies are for the oldest request and are written without being stored in
+  // their exchange.
+  private func deliverOldest(_ reply: ClientReply) {
+    let oldest = exchanges.removeFirst()
+    guard case .waiting(let renderer, let start) = oldest.state else {
+      preconditionFailure("ClientConnection: a second reply for \(firstTag)")
+    }
+    firstTag += 1
+    server.metrics.recordReply(renderer, start, oldest.bufferedBytes)
+    guard context != nil, !isClosing else { return }
+    write(.reply(reply, renderer), oldest.delivery)
+    sendIfBufferIsLarge()
+    writeReadyResponses()
+  }
+
+  // An out-of-order reply is buffered and counts against the same memory limit as requests. Over
+  // the limit, a read is rejected instead. An applied write cannot be rejected, so its connection
+  // is reset.
+  private func buffer(_ reply: ClientReply, at index: CircularBuffer<HTTPExchange>.Index) {
+    let size = reply.bufferedBytes
+    if server.metrics.bufferedBytes + size <= server.limits.inFlightBytes {
+      exchanges[index].bufferedBytes = size
+      server.metrics.bufferedBytes += size
+    } else if case .range = reply.body {
+      exchanges[index].state = .responseReady(
+        .rejection(
+          HTTPRejection(
+            .overloaded("too many response bytes are buffered on this node; try again later"))
+        ))
+    } else {
+      exchanges[index].state = .responseReady(.rejection(HTTPRejection(.overloaded("cut off"))))
+      abort()
+    }
+  }
+
+  /// Writes responses in request order, stopping at the first exchange that has no response yet.
+  func writeReadyResponses() {
+    guard context != nil else { return }
+    // Sending may close the connection, so check the context on every iteration.
+    while context != nil, !isClosing, let oldest = exchanges.first,
+      case .responseReady(let response) = oldest.state
+    {
+      if case .stream(let source) = response {
+        startStreaming(source)
+        break
+      }
+      server.metrics.bufferedBytes -= oldest.bufferedBytes
+      exchanges.removeFirst()
+      firstTag += 1
+      write(response, oldest.delivery)
+      sendIfBufferIsLarge()
+    }
+    guard context != nil else { return }
+    if !isClosing, let oldest = exchanges.first, case .receiving(needsContinue: true) = oldest.state
+    {
+      exchanges[exchanges.startIndex].state = .receiving(needsContinue: false)
+      out.writeStaticString("HTTP/1.1 100 Continue\r\n\r\n")
+      scheduleFlush()
+    }
+    resumeReading()
+  }
+
+  private func write(
+    _ render: HTTPExchange.Response, _ requestedDelivery: ResponseWriter.DeliveryOptions
+  ) {
+    var delivery = requestedDelivery
+    if server.isDraining, exchanges.isEmpty { delivery.persistence = .close }
+    let status: Int
+    switch render {
+    case .reply(let reply, let renderer):
+      status = server.writer.write(reply, as: renderer, delivery, into: &out)
+    case .rejection(let rejection):
+      status = server.writer.write(server.port.header, delivery, into: &out) {
+        $0.reject(rejection)
+      }
+    case .local(let request, let render):
+      status = server.writer.write(server.port.header, delivery, into: &out) {
+        response throws(ClientError) in try render(request, server, &response)
+      }
+    case .stream: preconditionFailure("ClientConnection: a stream is no single answer")
+    case .allow(let methods):
+      status = server.writer.write(server.port.header, delivery, into: &out) { response in
+        (response.head.status, response.head.content) = (204, .none)
+        response.head.allow = methods
+      }
+    }
+    server.metrics.responses[status] += 1
+    if delivery.persistence == .close { outputState = .closing }
+    if exchanges.isEmpty { stateStartTick = server.tick }
+    scheduleFlush()
+  }
+
+  /// Schedules a flush at the end of this event-loop iteration.
+  func scheduleFlush() {
+    guard !isFlushScheduled else { return }
+    isFlushScheduled = true
+    server.flushLater(self)
+  }
+
+  /// Sends the buffered responses at the end of an event-loop iteration, and closes the connection
+  /// if the final response is among them.
+  func flush() {
+    isFlushScheduled = false
+    guard isClosing else {
+      send()
+      return continueStreaming()
+    }
+    guard let context else { return }
+    switch inputState {
+    case .idle: setInputState(.ended(.afterRequest))
+    case .head, .body, .discarding: setInputState(.ended(.midRequest))
+    case .ended(let reason): setInputState(.ended(reason))
+    }
+    countSent(out.readableBytes)
+    context.writeAndFlush(wrapOutboundOut(out)).assumeIsolated().whenComplete { _ in
+      self.closeAfterResponses()
+    }
+    out = ByteBuffer()
+  }
+
+  // Sends early, so that many large responses in one event-loop iteration are checked one by one
+  // against the limit on unsent bytes.
+  private func sendIfBufferIsLarge() {
+    if out.readableBytes > Self.retainedCapacity, !isClosing { send() }
+  }
+
+  private func send() {
+    let count = out.readableBytes
+    guard let context, count > 0 else { return }
+    countSent(count)
+    context.writeAndFlush(wrapOutboundOut(out), promise: nil)
+    // After the write the buffer is uniquely referenced again, so `clear` keeps its capacity for
+    // reuse.
+    if out.capacity > Self.retainedCapacity { out = ByteBuffer() } else { out.clear() }
+    guard self.context != nil, !context.channel.isWritable else { return }
+    // No client can read a large response at once, so the first one does not count as lag.
+    let wasLagging = unsentBytes > 0
+    unsentBytes += count
+    server.metrics.unsentBytes += count
+    if (wasLagging && unsentBytes > server.limits.unsentBytes)
+      || server.metrics.unsentBytes > server.limits.totalUnsentBytes
+    {
+      abort()
+    }
+  }
+
+  private func countSent(_ count: Int) {
+    sentBytes += count
+    server.metrics.sentBytes += UInt64(count)
+  }
+
+  /// Output larger than this is sent before the event-loop iteration ends, and its buffer is not
+  /// reused.
+  private static var retainedCapacity: Int { 64 << 10 }
+
+  /// Closes the connection once the buffered responses have been sent.
+  func closeWhenSent() {
+    guard !isClosing else { return }
+    outputState = .closing
+    scheduleFlush()
+  }
+
+  private func closeAfterResponses() {
+    guard let context else { return }
+    guard case .ended(.midRequest) = inputState else { return context.close(promise: nil) }
+    outputState = .closed
+    stateStartTick = server.tick
+    // Half-close first: closing a socket with unread bytes resets the connection, and the client
+    // might lose the response.
+    context.close(mode: .output).assumeIsolated().whenFailure { _ in
+      self.context?.close(promise: nil)
+    }
+  }
+
+  // MARK: Timeouts and closing
+
+  /// Enforces the connection's timeouts. Called once per server tick.
+  func checkTimeouts(at tick: UInt64) {
+    guard wireProtocol != .http2 else { return }
+    let limits = server.limits
+    let age = tick - stateStartTick
+    if hasStalled(at: tick) { return abort() }
+    switch inputState {
+    case .idle:
+      if exchanges.isEmpty, age >= limits.idleTicks { context?.close(promise: nil) }
+    case .head:
+      if age >= limits.headTicks { rejectSlow("the request header") }
+    case .body:
+      if age >= limits.bodyTicks { rejectSlow("the request body") }
+    case .discarding:
+      if age >= limits.bodyTicks { abort() }
+    case .ended:
+      // The final responses get the normal stall timeout; draining the input afterward gets the
+      // shorter linger timeout.
+      switch (outputState, backpressure) {
+      case (.closing, .writable): if age >= limits.stalledTicks { abort() }
+      case (.closed, .writable): if age >= limits.lingerTicks { abort() }
+      case (.open, _), (_, .lagging): break
+      }
+    }
+  }
+
+  /// Returns whether the client reads responses more slowly than the minimum supported rate.
+  private func hasStalled(at tick: UInt64) -> Bool {
+    guard case .lagging(let since, let before) = backpressure else { return false }
+    let consumed = sentBytes - channelBufferedBytes
+    if consumed - before >= server.limits.minProgressBytes {
+      backpressure = .lagging(since: tick, consumedBytes: consumed)
+      return false
+    }
+    return tick - since >= server.limits.stalledTicks
+  }
+
+  private func rejectSlow(_ part: String) {
+    server.metrics.slowConnectionsClosed += 1
+    rejectAndClose(
+      HTTPRejection(
+        ClientError(.timeout, "\(part) took too long", outcome: .notApplied, retryable: true),
+        status: 408))
+  }
+
+  /// Closes the connection once the requests in flight are complete, or immediately if there are
+  /// none.
+  func drain() {
+    guard wireProtocol != .http2 else { return }
+    endStreamIfAbandoned()
+    guard exchanges.isEmpty else { return }
+    switch inputState {
+    case .idle, .ended: closeWhenSent()
+    case .head, .body, .discarding: return
+    }
+  }
+
+  /// Closes a plaintext connection so that the client reconnects with TLS.
+  func closePlaintext() {
+    if case .streaming? = exchanges.first?.state { return reset() }
+    guard wireProtocol != .http2 else { return reset() }
+    drain()
+    // With requests in flight, close after the last response.
+    if !exchanges.isEmpty { newestExchange.delivery.persistence = .close }
+  }
+
+  /// Resets the connection of a client that exceeded a limit.
+  private func abort() {
+    server.metrics.slowConnectionsClosed += 1
+    reset()
+  }
+
+  /// Closes the connection abortively, so that the client notices at once: with SO_LINGER 0 the
+  /// kernel sends a reset and discards unsent data (socket(7)).
+  func reset() {
+    guard let context else { return }
+    // A non-socket channel, as in tests, is simply closed.
+    if let socket = context.channel as? any SocketOptionProvider {
+      // On the channel's event loop, the option is set synchronously.
+      socket.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenComplete { _ in }
+    }
+    context.close(promise: nil)
+  }
+}

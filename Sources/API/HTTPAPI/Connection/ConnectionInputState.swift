@@ -1,0 +1,35 @@
+internal import NIOCore
+
+/// The state of the receiving side of an HTTP connection.
+enum ConnectionInputState {
+  /// Between requests: no byte of the next request has arrived.
+  case idle
+  /// Part of a request head has arrived.
+  case head
+  /// The newest request's body is being received.
+  case body(Request, ByteBuffer)
+  /// The response to the newest request was decided before its body ended. The payload is the
+  /// number of bytes discarded so far.
+  case discarding(Int)
+  /// Further input is ignored. The connection closes once its responses are sent.
+  case ended(EndReason)
+
+  enum EndReason {
+    /// The final request was received in full.
+    case afterRequest
+    /// Input ended in the middle of a request. The client may still be sending, and must be able to
+    /// read its response before the connection is reset.
+    case midRequest
+    /// The client has closed its sending side.
+    case byClient
+  }
+}
+
+/// The HTTP version of a connection, detected from its first bytes.
+enum DetectedProtocol {
+  case unknown
+  case http1
+  /// Later handlers in the pipeline serve the requests. `ClientConnection` only tracks the
+  /// connection, so that it is closed with the others.
+  case http2
+}

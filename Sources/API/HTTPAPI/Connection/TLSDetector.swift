@@ -1,0 +1,36 @@
+internal import NIOCore
+
+/// Inspects the first byte of a connection, adds a TLS handler if the client is starting a
+/// handshake, and removes itself. `ClientConnection` decides whether plaintext is allowed.
+final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
+  typealias InboundIn = ByteBuffer
+  typealias InboundOut = ByteBuffer
+
+  /// The first byte of every TLS connection (RFC 8446, section 5.1).
+  static let handshakeRecordType: UInt8 = 22
+
+  private let security: any ClientSecurity
+  private let connection: ClientConnection
+
+  init(_ security: any ClientSecurity, _ connection: ClientConnection) {
+    self.security = security
+    self.connection = connection
+  }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    let bytes = unwrapInboundIn(data)
+    guard let first = bytes.readableBytesView.first else { return }
+    let pipeline = context.pipeline.syncOperations
+    if first == Self.handshakeRecordType {
+      do {
+        connection.isEncrypted = true
+        try pipeline.addHandler(
+          security.makeTLSHandler(for: context.channel), position: .after(self))
+      } catch {
+        return context.close(promise: nil)
+      }
+    }
+    context.fireChannelRead(wrapInboundOut(bytes))
+    pipeline.removeHandler(context: context, promise: nil)
+  }
+}

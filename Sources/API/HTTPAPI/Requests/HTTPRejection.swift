@@ -1,0 +1,60 @@
+internal import ClientProtocol
+internal import ClientServices
+
+/// An error response that the HTTP server produces before a request reaches the node.
+struct HTTPRejection: Error {
+  let error: ClientError
+  let status: Int
+  /// The value of the `Allow` header in a 405 response.
+  let allow: String?
+
+  init(_ error: ClientError, status: Int? = nil, allow: String? = nil) {
+    self.error = error
+    self.status = status ?? ErrorMapping.status(of: error.code)
+    self.allow = allow
+  }
+}
+
+extension HTTPRejection {
+  static let tooManyDownloads = HTTPRejection(
+    .overloaded("too many snapshot downloads on this node; retry later"))
+  static let noSuchSnapshot = HTTPRejection(
+    ClientError(
+      .notFound, "this node does not have that snapshot; create a new one with POST /v1/snapshot",
+      outcome: .notApplied, retryable: false))
+}
+
+extension ClientError {
+  /// - Parameter limit: The limit's name in `/v1/cluster/limits`.
+  static func exceeds(_ limit: String, _ maximum: Int) -> ClientError {
+    ClientError(
+      .tooLarge, "the request exceeds \(limit), which is \(maximum)", outcome: .notApplied,
+      retryable: false)
+  }
+
+  /// The error for an unsupported header that cannot be ignored, because the client relies on its
+  /// effect.
+  static func unsupported(_ header: String) -> ClientError {
+    badRequest("\(header) is not supported by this version; the request had no effect")
+  }
+
+  static func overloaded(_ message: String) -> ClientError {
+    ClientError(.overloaded, message, outcome: .notApplied, retryable: true)
+  }
+}
+
+extension ClientError {
+  /// - Parameter suggestion: A similar path that exists.
+  static func noSuchRoute(_ suggestion: String?) -> ClientError {
+    let hint = suggestion.map { "did you mean \($0)?" } ?? "GET / lists all routes"
+    return ClientError(
+      .notFound, "there is no such path; \(hint)", outcome: .notApplied, retryable: false)
+  }
+
+  static func noSuchMethod(_ method: String, _ allow: String) -> ClientError {
+    ClientError(
+      .methodNotAllowed, "\(method) is not allowed on this path; use \(allow)",
+      outcome: .notApplied,
+      retryable: false)
+  }
+}

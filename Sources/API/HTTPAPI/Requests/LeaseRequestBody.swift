@@ -1,0 +1,104 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import ClientServices
+internal import JSONText
+
+/// The parsed body of a request for a lease, or for a lock, election or web session that is backed
+/// by one.
+struct LeaseRequestBody {
+  enum Field: String { case ttl, wait, slots, value, user }
+
+  private(set) var timeToLive: UInt64 = 0
+  /// How long to wait for the lock, in milliseconds.
+  private(set) var wait: UInt64 = 0
+  private(set) var slots = 1
+  private(set) var value: Bytes = []
+  private(set) var user: Bytes = []
+
+  /// - Parameters:
+  ///   - fields: The JSON fields that the route accepts.
+  ///   - defaultTTL: The TTL to use if the body has none. If nil, there is no default.
+  init(
+    _ body: Bytes, allowing fields: [Field], timeToLive defaultTTL: UInt64? = nil, _ limits: Limits
+  ) throws(ClientError) {
+    var seen: [Field] = []
+    do throws(JSONError) {
+      var scanner = JSONScanner(body.isEmpty && defaultTTL != nil ? Array("{}".utf8)[...] : body)
+      try scanner.beginObject()
+      while let name = try scanner.nextMember() {
+        let isBase64 = name == "value_b64"
+        guard let field = Field(rawValue: isBase64 ? "value" : name), fields.contains(field),
+          !seen.contains(field)
+        else {
+          let names = fields.map(\.rawValue).joined(separator: ", ")
+          throw .expected("one of \(names), each once,", at: scanner.offset)
+        }
+        seen.append(field)
+        switch field {
+        case .ttl: timeToLive = try Self.readDuration(&scanner)
+        case .wait: wait = min(try Self.readDuration(&scanner), Limits.waitMilliseconds)
+        case .slots: slots = try scanner.readInt()
+        case .value: value = try isBase64 ? scanner.readBase64() : scanner.readBytes()
+        case .user: user = try scanner.readBytes()
+        }
+      }
+      try scanner.finish()
+    } catch {
+      let example =
+        fields == [.value] || seen.last == .value ? #"{"value":"…"}"# : #"{"ttl":"10s"}"#
+      throw .badRequest("invalid body: \(error); example: \(example)")
+    }
+    if value.count > limits.valueBytes { throw .exceeds("value_bytes", limits.valueBytes) }
+    if user.count > Limits.nameBytes { throw .exceeds("the length of a name", Limits.nameBytes) }
+    if fields == [.value], seen.isEmpty {
+      throw .badRequest(#"the body must hold the new value: {"value":"…"}"#)
+    }
+    if let defaultTTL, !seen.contains(.ttl) { timeToLive = defaultTTL }
+    if fields.contains(.ttl) { try validate() }
+  }
+
+  private func validate() throws(ClientError) {
+    guard timeToLive >= Limits.leaseMilliseconds else {
+      throw .badRequest(#"the body needs a ttl of at least 1s, such as {"ttl":"10s"}"#)
+    }
+    guard (1...Limits.slots).contains(slots) else {
+      throw .badRequest("slots must be between 1 and \(Limits.slots)")
+    }
+    // A semaphore stores its slot count in the value of each holder's key.
+    guard slots == 1 || value.isEmpty, !value.starts(with: "slots=".utf8) else {
+      throw .badRequest(
+        "value cannot be set when slots is greater than 1, and must not begin with slots=")
+    }
+  }
+
+  /// Reads a string such as `10s`, or a number of milliseconds.
+  private static func readDuration(_ scanner: inout JSONScanner) throws(JSONError) -> UInt64 {
+    guard try scanner.peek() == .string else { return try scanner.readUInt64() }
+    let start = scanner.offset
+    guard let duration = Duration.milliseconds(try scanner.readBytes()) else {
+      throw .expected("a time such as \"10s\"", at: start)
+    }
+    return duration
+  }
+
+  /// Parses a body like `{"leases":[4711,4712]}`.
+  static func parseLeaseIDs(_ body: Bytes) throws(ClientError) -> [LeaseID] {
+    do throws(JSONError) {
+      var scanner = JSONScanner(body)
+      var leases: [LeaseID] = []
+      try scanner.beginObject()
+      while let name = try scanner.nextMember() {
+        guard name == "leases" else { throw .expected("only the field 'leases'", at: 0) }
+        try scanner.beginArray()
+        while try scanner.nextElement() { leases.append(LeaseID(try scanner.readUInt64())) }
+      }
+      try scanner.finish()
+      guard (1...Limits.leasesPerRenewal).contains(leases.count) else {
+        throw .expected("1 to \(Limits.leasesPerRenewal) leases", at: 0)
+      }
+      return leases
+    } catch {
+      throw .badRequest(#"the body is not {"leases":[N,…]}: \#(error)"#)
+    }
+  }
+}

@@ -1,0 +1,115 @@
+internal import ClientProtocol
+internal import JSONText
+internal import RaftTypes
+
+extension ClusterStatus {
+  /// There is a leader, and writes survive the loss of one more voter.
+  var isHealthy: Bool { leader != nil && canLose > 0 }
+}
+
+/// JSON encoding of cluster and node status.
+extension JSONWriter {
+  mutating func write(_ node: NodeStatus) {
+    beginObject()
+    member("id", node.id.number)
+    member("pid", UInt64(node.pid))
+    member("client", node.clientAddress)
+    member("peer", node.peerAddress)
+    member("role", node.role.rawValue)
+    member("standing", node.standing.rawValue)
+    member("term", node.term.number)
+    member("last_index", node.lastIndex.number)
+    member("commit_index", node.commitIndex.number)
+    member("applied_index", node.appliedIndex.number)
+    member("snapshot_index", node.snapshotIndex.number)
+    name("state_hash")
+    value(hexadecimal: node.stateHash)
+    member("revision", node.revision.number)
+    member("keys", node.keys)
+    member("disk_bytes", node.diskBytes)
+    member("reachable", node.reachable)
+    if let makesBackups = node.makesBackups { member("backups", makesBackups) }
+    if let term = node.lastTerm { member("last_term", term.number) }
+    if let details = node.details { writeMembers(of: details) }
+    name("remarks")
+    beginArray()
+    for warning in node.remarks { value(warning) }
+    endArray()
+    endObject()
+  }
+
+  private mutating func writeMembers(of details: NodeDetails) {
+    member("host", details.host)
+    member("version", details.version)
+    member("uptime_seconds", details.uptimeSeconds)
+    if let age = details.backupAgeSeconds { member("backup_age_seconds", age) }
+    if let left = details.certificateSecondsLeft { member("certificate_seconds_left", left) }
+    if details.isWitness { member("witness", true) }
+    guard let lag = details.lagMilliseconds else { return }
+    name("lag_seconds")
+    value(Double(lag) / 1000)
+  }
+
+  /// Writes the `cluster` field and, after a recovery, `epoch_id`.
+  mutating func writeMembers(of cluster: ClusterID?) {
+    name("cluster")
+    if let cluster { value(cluster.description) } else { null() }
+    if let id = cluster?.epochID, id != 0 { member("epoch_id", id) }
+  }
+
+  mutating func write(_ status: ClusterStatus) {
+    beginObject()
+    writeMembers(of: status.cluster)
+    member("term", status.term.number)
+    member("leader", status.leader)
+    member("revision", status.revision.number)
+    name("vip")
+    if let vip = status.vip {
+      beginObject()
+      member("address", vip.address)
+      member("holder", vip.holder)
+      endObject()
+    } else {
+      null()
+    }
+    name("can_lose")
+    value(status.canLose)
+    member("level", UInt64(status.level.number))
+    member("newest_level", UInt64(status.newestLevel.number))
+    name("behind_newest_level")
+    beginArray()
+    for node in status.behindNewest { value(node.number) }
+    endArray()
+    name("nodes")
+    beginArray()
+    for node in status.nodes { write(node) }
+    endArray()
+    endObject()
+  }
+
+  mutating func writeLeader(of status: ClusterStatus) {
+    let leader = status.nodes.first { $0.id == status.leader }
+    beginObject()
+    member("leader", status.leader)
+    name("client")
+    if let leader { value(leader.clientAddress) } else { null() }
+    member("term", status.term.number)
+    endObject()
+  }
+
+  mutating func writeHealth(of status: ClusterStatus) {
+    beginObject()
+    member("healthy", status.isHealthy)
+    member("leader", status.leader)
+    member("nodes", UInt64(status.nodes.count))
+    member("reachable", UInt64(status.nodes.count { $0.reachable }))
+    name("can_lose")
+    value(status.canLose)
+    endObject()
+  }
+
+  private mutating func member(_ name: StaticString, _ node: NodeID?) {
+    self.name(name)
+    if let node { value(node.number) } else { null() }
+  }
+}

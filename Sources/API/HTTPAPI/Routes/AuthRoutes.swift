@@ -1,0 +1,238 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import ClientServices
+internal import JSONText
+
+/// Routes for authentication, users and roles.
+enum AuthRoutes {
+  static let all =
+    users + roles + [
+      Route(
+        .get, "/v1/auth", "returns whether authentication is `enabled`, and the current user"
+      ) { request, _ throws(ClientError) in
+        let name = request.caller?.name
+        return .submit(
+          .examine(.rights, .linearizable),
+          .permissions { response, view in
+            response.json.beginObject()
+            response.json.member("enabled", view.isEnabled)
+            response.json.name("user")
+            if let name { response.json.value(name) } else { response.json.null() }
+            response.json.endObject()
+          })
+      },
+      Route(
+        .post, "/v1/auth/enable",
+        """
+        enables [authentication and RBAC](../guides/USERS.md); `{"password":"…"}` creates the root \
+        user if missing
+        """, for: .root
+      ) { request, limits throws(ClientError) in
+        let body = try AuthRequestBody(
+          request.body, allowing: [.password], like: #"{"password":"…"}"#)
+        return try request.serve(limits, as: .permissionsChanged) {
+          $0.enableAuthentication(rootPassword: body[.password], request.writeOptions, $1)
+        }
+      },
+      Route(.post, "/v1/auth/disable", "disables authentication") {
+        _, _ throws(ClientError) in .write(.rights([.disable]), .permissionsChanged)
+      },
+      Route(
+        .post, "/v1/auth/revoke-tokens",
+        "invalidates all login tokens, and ends calls that were opened with a token or password",
+        for: .root
+      ) { request, limits throws(ClientError) in
+        try request.serve(limits) { context, completion in
+          context.revokeTokens(completion)
+        } render: { (_: Void, response) in
+          response.json.beginObject()
+          response.json.member("done", true)
+          response.json.endObject()
+        }
+      },
+      Route(
+        .post, "/v1/login",
+        #"`{"user":"ann","password":"…"}` returns a bearer `token`, valid until `end_ms`"#,
+        for: .anonymous
+      ) { request, limits throws(ClientError) in
+        let body = try AuthRequestBody(
+          request.body, allowing: [.user, .password], like: #"{"user":"ann","password":"…"}"#)
+        let (user, password) = (try body.text(.user), body[.password] ?? [])
+        return try request.serve(limits) {
+          $0.logIn(user, password: password, $1)
+        } render: { token, response in
+          response.json.beginObject()
+          response.json.member("token", token.text)
+          response.json.member("end_ms", token.expiry)
+          response.json.endObject()
+        }
+      },
+    ]
+
+  private static let users = [
+    Route(.get, "/v1/users", "lists users and their roles; non-root users see only themselves") {
+      _, _ throws(ClientError) in .submit(.examine(.rights, .linearizable), .users)
+    },
+    Route(
+      .post, "/v1/users",
+      """
+      `{"name":"ann","password":"…","roles":["web"]}` creates a user; omit `password` for mTLS \
+      only
+      """,
+      for: .root
+    ) { request, limits throws(ClientError) in
+      let body = try AuthRequestBody(
+        request.body, allowing: [.name, .password, .roles], like: #"{"name":"ann","password":"…"}"#)
+      let user = try body.text(.name)
+      guard body.roles.allSatisfy(AuthChange.isName) else { throw ClientError(.rights(.badName)) }
+      return try request.serve(limits, as: .permissionsChanged) {
+        $0.addUser(user, password: body[.password], roles: body.roles, request.writeOptions, $1)
+      }
+    },
+    Route(.delete, "/v1/users/{name}", "deletes the user and cancels their watches") {
+      request, _ throws(ClientError) in
+      .write(.rights([.removeUser(request.name)]), .permissionsChanged)
+    },
+    Route(
+      .post, "/v1/users/{name}/password",
+      #"`{"password":"…"}` changes the password and invalidates the user's tokens"#,
+      for: .root
+    ) { request, limits throws(ClientError) in
+      let body = try AuthRequestBody(
+        request.body, allowing: [.password], like: #"{"password":"…"}"#)
+      return try request.serve(limits, as: .permissionsChanged) {
+        $0.setPassword(of: request.name, to: body[.password] ?? [], request.writeOptions, $1)
+      }
+    },
+    Route(.post, "/v1/users/{name}/grant", #"`{"role":"web"}` grants the role"#) {
+      request, _ throws(ClientError) in
+      .write(.rights([try .grant(role: request.role(), to: request.name)]), .permissionsChanged)
+    },
+    Route(.post, "/v1/users/{name}/revoke", #"`{"role":"web"}` revokes the role"#) {
+      request, _ throws(ClientError) in
+      .write(.rights([try .revoke(role: request.role(), from: request.name)]), .permissionsChanged)
+    },
+  ]
+
+  private static let roles = [
+    Route(.get, "/v1/roles", "lists roles and their permissions; non-root users see only their own")
+    {
+      _, _ throws(ClientError) in .submit(.examine(.rights, .linearizable), .roles)
+    },
+    Route(.post, "/v1/roles", #"`{"name":"web"}` creates a role without permissions"#) {
+      request, _ throws(ClientError) in
+      let body = try AuthRequestBody(request.body, allowing: [.name], like: #"{"name":"web"}"#)
+      return .write(.rights([try .addRole(body.text(.name))]), .permissionsChanged)
+    },
+    Route(.delete, "/v1/roles/{name}", "deletes the role and revokes it from all users") {
+      request, _ throws(ClientError) in
+      .write(.rights([.removeRole(request.name)]), .permissionsChanged)
+    },
+    Route(
+      .post, "/v1/roles/{name}/permit",
+      """
+      `{"prefix":"web/","access":"readwrite"}` grants `read`, `write` or `readwrite` on a \
+      `prefix`, a `key`, or `start` to `end`
+      """
+    ) { request, _ throws(ClientError) in
+      let body = try AuthRequestBody(
+        request.body, allowing: [.key, .prefix, .start, .end, .access],
+        like: #"{"prefix":"web/","access":"read"}"#)
+      let permission = Permission(try body.access(), on: try body.range())
+      return .write(.rights([.permit(role: request.name, permission)]), .permissionsChanged)
+    },
+    Route(
+      .post, "/v1/roles/{name}/forbid",
+      #"`{"prefix":"web/"}` revokes the permission on exactly that range"#
+    ) { request, _ throws(ClientError) in
+      let body = try AuthRequestBody(
+        request.body, allowing: [.key, .prefix, .start, .end], like: #"{"prefix":"web/"}"#)
+      return .write(.rights([try .forbid(role: request.name, body.range())]), .permissionsChanged)
+    },
+  ]
+}
+
+extension Request {
+  /// The user or role name in the path.
+  fileprivate var name: String { String(decoding: key, as: UTF8.self) }
+
+  fileprivate func role() throws(ClientError) -> String {
+    try AuthRequestBody(body, allowing: [.role], like: #"{"role":"web"}"#).text(.role)
+  }
+}
+
+extension ReplyRenderer {
+  fileprivate static let permissionsChanged = ReplyRenderer(.other) {
+    reply, response throws(ClientError) in
+    guard case .rightsChanged = try reply.result().outcome else { throw .unexpectedReply }
+    response.json.beginObject()
+    response.json.member("done", true)
+    response.json.endObject()
+  }
+
+  fileprivate static func permissions(
+    _ write: @escaping @Sendable (inout Response, AuthView) -> Void
+  ) -> ReplyRenderer {
+    ReplyRenderer(.other) { reply, response throws(ClientError) in
+      guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
+      write(&response, view)
+    }
+  }
+
+  fileprivate static let users = permissions { response, view in
+    response.json.beginObject()
+    response.json.name("users")
+    response.json.beginArray()
+    for user in view.users {
+      response.json.beginObject()
+      response.json.member("name", user.name)
+      response.json.member("password", user.password > 0)
+      response.json.name("roles")
+      response.json.beginArray()
+      for role in user.roles { response.json.value(role) }
+      response.json.endArray()
+      response.json.endObject()
+    }
+    response.json.endArray()
+    response.json.endObject()
+  }
+
+  fileprivate static let roles = permissions { response, view in
+    response.json.beginObject()
+    response.json.name("roles")
+    response.json.beginArray()
+    for role in view.roles {
+      response.json.beginObject()
+      response.json.member("name", role.name)
+      response.json.name("permissions")
+      response.json.beginArray()
+      for permission in role.permissions { response.json.write(permission) }
+      response.json.endArray()
+      response.json.endObject()
+    }
+    response.json.endArray()
+    response.json.endObject()
+  }
+}
+
+extension JSONWriter {
+  /// Writes a permission in the format that the `permit` route accepts.
+  fileprivate mutating func write(_ permission: Permission) {
+    let range = permission.range
+    beginObject()
+    switch range.end {
+    case .single: member("key", data: range.start)
+    case _ where range == .prefix(range.start): member("prefix", data: range.start)
+    case .unbounded: member("start", data: range.start)
+    case .before(let end):
+      member("start", data: range.start)
+      member("end", data: end)
+    }
+    switch permission.access {
+    case .read: member("access", "read")
+    case .write: member("access", "write")
+    case .readAndWrite: member("access", "readwrite")
+    }
+    endObject()
+  }
+}

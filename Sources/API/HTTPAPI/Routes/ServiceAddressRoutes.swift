@@ -1,0 +1,168 @@
+internal import ClientProtocol
+internal import ClientServices
+internal import Determinism
+internal import JSONText
+internal import NetworkTypes
+internal import RaftTypes
+
+/// Routes that manage service addresses and drain nodes.
+enum ServiceAddressRoutes {
+  static let all = [
+    Route(
+      .get, "/v1/addresses",
+      """
+      lists [service addresses](../guides/ADDRESSES.md), each with its `holder` and per-node \
+      status
+      """
+    ) { _, _ throws(ClientError) in .submit(.services(.overview), .serviceAddresses) },
+    Route(
+      .post, "/v1/addresses",
+      """
+      `{"address":"10.0.0.50","name":"web","policy":"spread"}` creates or updates a service \
+      address
+      """, for: .root
+    ) { request, limits throws(ClientError) in
+      let (service, isExplicit) = try ServiceAddressParser.read(request.body)
+      return try request.serve(limits, as: .serviceChanged) {
+        $0.defineAddress(service, specifiesHookFailure: isExplicit, request.writeOptions, $1)
+      }
+    },
+    Route(.delete, "/v1/addresses/{address}", "releases and removes the address") {
+      request, _ throws(ClientError) in
+      .write(.service(.remove(try request.address())), .serviceChanged)
+    },
+    Route(
+      .post, "/v1/addresses/{address}/move",
+      #"`{"to":2}` moves the address once that node can hold it"#, for: .root
+    ) { request, limits throws(ClientError) in
+      guard let node = try request.number("to"), node > 0 else {
+        throw .badRequest(#"the body must be {"to":N}, where N is the ID of the target node"#)
+      }
+      let move = ServiceAddressOperation.move(try request.address(), to: NodeID(node))
+      return try request.serve(limits, as: .serviceChanged) {
+        $0.changeAddresses(move, naming: NodeID(node), request.writeOptions, $1)
+      }
+    },
+    Route(
+      .post, "/v1/cluster/members/{id}/drain",
+      "moves leadership and addresses off the member until `undrain`", for: .root
+    ) { request, limits throws(ClientError) in
+      let node = try request.member()
+      return try request.serve(limits, as: .serviceChanged) {
+        $0.changeAddresses(.drain(node, true), naming: node, request.writeOptions, $1)
+      }
+    },
+    Route(.post, "/v1/cluster/members/{id}/undrain", "returns a drained member to service") {
+      request, _ throws(ClientError) in
+      .write(.service(.drain(try request.member(), false)), .serviceChanged)
+    },
+  ]
+}
+
+extension Request {
+  fileprivate func member() throws(ClientError) -> NodeID {
+    guard let number = DecimalParser.read(key), number > 0 else {
+      throw .badRequest("the path needs a member ID, such as /v1/cluster/members/2/drain")
+    }
+    return NodeID(number)
+  }
+
+  fileprivate func address() throws(ClientError) -> IPAddress {
+    guard let address = IPAddress(String(decoding: key, as: UTF8.self)) else {
+      throw .badRequest("the path needs an IP address, such as /v1/addresses/10.0.0.50")
+    }
+    return address
+  }
+}
+
+extension ReplyRenderer {
+  static let serviceChanged = ReplyRenderer(.other) { reply, response throws(ClientError) in
+    guard case .serviceChanged = try reply.result().outcome else { throw .unexpectedReply }
+    response.json.beginObject()
+    response.json.member("done", true)
+    response.json.endObject()
+  }
+
+  fileprivate static let serviceAddresses = ReplyRenderer(.other) {
+    reply, response throws(ClientError) in
+    guard case .services(.overview(let overview)) = reply else { throw .unexpectedReply }
+    response.json.write(overview)
+  }
+}
+
+extension JSONWriter {
+  fileprivate mutating func write(_ overview: ServiceAddressOverview) {
+    beginObject()
+    name("addresses")
+    beginArray()
+    for status in overview.lines { write(status) }
+    endArray()
+    name("nodes")
+    beginArray()
+    for candidate in overview.candidates {
+      beginObject()
+      member("node", candidate.node.number)
+      member("drained", candidate.isDrained)
+      member("heard_ms_ago", orNull: candidate.heardMillisecondsAgo)
+      name("health")
+      beginArray()
+      for (address, health) in candidate.health {
+        beginObject()
+        member("address", "\(address)")
+        member("state", health.state.rawValue)
+        member("remark", health.remark)
+        endObject()
+      }
+      endArray()
+      endObject()
+    }
+    endArray()
+    endObject()
+  }
+
+  private mutating func write(_ status: ServiceAddressOverview.AddressStatus) {
+    let (entry, service) = (status.entry, status.entry.service)
+    beginObject()
+    member("address", "\(service.address)")
+    member("name", service.name)
+    member("policy", service.policy.rawValue)
+    member("holder", orNull: entry.hold?.node.number)
+    member("since_ms", orNull: entry.hold?.since.milliseconds)
+    member("reason", orNull: entry.hold?.reason.rawValue)
+    member("moving", entry.isLeaving || entry.wish != nil || entry.hold?.isRecalled == true)
+    member("may_fail", status.mayFail)
+    name("nodes")
+    beginArray()
+    for node in service.nodes { value(node.number) }
+    endArray()
+    member("interface", orNull: service.interface)
+    member("check", orNull: service.check?.probe.description)
+    member("hook", orNull: service.hook)
+    member("apart", orNull: service.apart)
+    member("failback_ms", orNull: service.failback?.milliseconds)
+    name("definition")
+    writeDefinition(of: service)
+    name("history")
+    beginArray()
+    for past in entry.past {
+      beginObject()
+      member("node", past.node.number)
+      member("reason", past.reason.rawValue)
+      member("from_ms", past.from.milliseconds)
+      member("until_ms", past.until.milliseconds)
+      endObject()
+    }
+    endArray()
+    endObject()
+  }
+
+  private mutating func member(_ name: StaticString, orNull text: String?) {
+    self.name(name)
+    if let text { value(text) } else { null() }
+  }
+
+  private mutating func member(_ name: StaticString, orNull number: UInt64?) {
+    self.name(name)
+    if let number { value(number) } else { null() }
+  }
+}

@@ -1,0 +1,104 @@
+package import BinaryCodec
+package import ClientProtocol
+internal import JSONText
+
+/// An ordered stream of the key changes in an etcd cluster.
+package struct EtcdWatchStream: Sendable {
+  /// A put or deletion of one key.
+  package enum Change: Sendable {
+    case put(EtcdSource.Item)
+    case delete(Bytes)
+  }
+
+  /// The changes of one response. The last revision may continue in the next one.
+  package struct Batch: Sendable {
+    package var changes: [Change] = []
+    /// The revision up to which all changes have been delivered, or 0 if this response does not
+    /// establish one.
+    package var revision: UInt64 = 0
+    fileprivate var isCreated = false
+    fileprivate var isFragment = false
+    fileprivate var compacted: UInt64 = 0
+    fileprivate var isCanceled = false
+  }
+
+  private let stream: LineStream
+  private let endpoint: Endpoint
+
+  init(_ stream: LineStream, _ endpoint: Endpoint) {
+    self.stream = stream
+    self.endpoint = endpoint
+  }
+
+  /// Returns the next batch. Throws `compacted` if etcd has already compacted the next revision.
+  package func next() async throws(ClientError) -> Batch {
+    let batch: Batch
+    do throws(ExchangeError) {
+      guard let line = try await stream.next() else {
+        throw .lost("the server closed the watch stream unexpectedly")
+      }
+      do throws(ReplyError) { batch = try Self.parseBatch(in: line) } catch {
+        throw .lost("\(error)")
+      }
+    } catch {
+      throw AttemptFailure(error, at: endpoint).error
+    }
+    guard !batch.isCanceled, batch.compacted == 0 else {
+      let cause = batch.compacted > 0 ? ", because it compacted revision \(batch.compacted)" : ""
+      throw ClientError(
+        batch.compacted > 0 ? .compacted : .connectionLost, "\(endpoint) ended the watch\(cause)",
+        outcome: .notApplied, retryable: batch.compacted == 0)
+    }
+    return batch
+  }
+
+  private static func parseBatch(in line: [UInt8]) throws(ReplyError) -> Batch {
+    try ReplyReader.document(line) { scanner throws(JSONError) in
+      var batch = Batch()
+      try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+        batch.isCanceled = name == "error" || batch.isCanceled
+        guard name == "result" else { return false }
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+          try read(name, &scanner, into: &batch)
+        }
+        return true
+      }
+      // The `created` response precedes historical events, so its revision does not indicate
+      // progress.
+      if batch.isCreated { batch.revision = 0 }
+      // A watch that is opened again must repeat the revision of which a part is missing.
+      if batch.isFragment, batch.revision > 0 { batch.revision -= 1 }
+      return batch
+    }
+  }
+
+  private static func read(
+    _ name: String, _ scanner: inout JSONScanner, into batch: inout Batch
+  ) throws(JSONError) -> Bool {
+    switch name {
+    case "header": batch.revision = try EtcdJSON.revision(&scanner)
+    case "created": batch.isCreated = try scanner.readBool()
+    case "fragment": batch.isFragment = try scanner.readBool()
+    case "canceled": batch.isCanceled = try scanner.readBool()
+    case "compact_revision": batch.compacted = try EtcdJSON.number(&scanner)
+    case "events":
+      try scanner.beginArray()
+      while try scanner.nextElement() {
+        var (item, isDeletion) = (EtcdSource.Item(), false)
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+          switch name {
+          case "type": isDeletion = try scanner.readString() == "DELETE"
+          case "kv": item = try EtcdJSON.item(&scanner)
+          default: return false
+          }
+          return true
+        }
+        // Use the event's revision: the header's may be far ahead while the watch catches up.
+        batch.revision = item.revision
+        batch.changes.append(isDeletion ? .delete(item.key) : .put(item))
+      }
+    default: return false
+    }
+    return true
+  }
+}

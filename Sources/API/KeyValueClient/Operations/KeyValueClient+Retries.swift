@@ -1,0 +1,323 @@
+internal import ClientProtocol
+internal import Determinism
+internal import JSONText
+internal import NIOCore
+
+/// What a request does to the cluster, which decides when it may be sent again.
+enum RequestEffect: Hashable, Sendable {
+  /// Has no side effects, so it can be retried after any failure.
+  case read
+  /// A write that is retried after a lost reply only if the caller allows it.
+  case write(ifUnknown: UnknownOutcome)
+  /// A write that carries an idempotency key when possible, which makes it safe to retry after a
+  /// lost reply.
+  case deduplicatedWrite(ifUnknown: UnknownOutcome)
+}
+
+extension KeyValueClient {
+  /// Sends `request` and retries until it succeeds, a retry would be unsafe, or the deadline
+  /// passes.
+  ///
+  /// Invariant: once one attempt's outcome was unknown, no later rejection may report `notApplied`
+  /// for the operation as a whole.
+  /// - Parameter callerKey: the idempotency key of a write that the caller retries itself.
+  func perform<Response>(
+    _ request: HTTPRequest, _ effect: RequestEffect, idempotencyKey callerKey: String? = nil,
+    _ decode: (HTTPReply) throws(ReplyError) -> Response
+  ) async throws(ClientError) -> Response {
+    try beginRequest()
+    defer { endRequest() }
+    let clock = ContinuousClock()
+    let deadline = clock.now + configuration.deadline + request.wait
+    var random = SeededRandom(seed: .random(in: .min ... .max))
+    var rotation = EndpointRotation(
+      configuration.endpoints, preferred: preference.current(at: clock.now))
+    var isUnknown = false
+    var attempts = 0
+    var idempotencyKey = effect.usesIdempotencyKey ? idempotencyKeys.next(at: clock.now) : callerKey
+    var outage = OutageTracker(configuration)
+    while true {
+      let (endpoint, startTime) = (rotation.current, clock.now)
+      let credentials = configuration.effectiveCredentials
+      let used = tokens.authorization(for: credentials)
+      let failure: AttemptFailure
+      do throws(AttemptFailure) {
+        let response = try await attempt(
+          request.withIdempotencyKey(idempotencyKey).withAuthorization(used), at: endpoint,
+          until: deadline, decode)
+        preference.recordSuccess(endpoint, at: clock.now)
+        logInIfDue(with: credentials, at: endpoint)
+        outage.end()
+        return response
+      } catch let caught {
+        failure = caught
+      }
+      if failure.error.code == .unauthenticated, used != credentials?.authorization {
+        tokens.discard(used)
+        continue
+      }
+      if configuration.reloadsCredentials(after: failure.error, used: used) { continue }
+      if idempotencyKey != nil, !isUnknown, failure.mayBeIdempotencyKeyRejection {
+        idempotencyKeys.recordRejection(at: clock.now)
+        idempotencyKey = nil
+        continue
+      }
+      attempts += 1
+      isUnknown = isUnknown || failure.error.outcome == .unknown
+      var canRetry = effect.allowsResending(after: failure.error)
+      if !canRetry, effect.usesIdempotencyKey, idempotencyKey != nil, failure.error.isLostReply {
+        canRetry = await supportsIdempotencyKeys(until: deadline)
+      }
+      guard canRetry, !Task.isCancelled else {
+        throw effect.finalError(failure, isUnknown: isUnknown)
+      }
+      if !failure.isOverload { advance(&rotation, after: failure.error) }
+      let isDirect = rotation.isHinted && !failure.isOverload
+      let wait =
+        isDirect
+        ? .zero
+        : configuration.backoff.wait(before: attempts, floor: failure.retryAfter, &random)
+      // An attempt that outlasted every timeout was waiting in a queue, which is no outage.
+      if clock.now - startTime > configuration.deadline + Limits.watchIdleTimeout { outage.end() }
+      // With no time left for a reply, another attempt could only turn a definite rejection into an
+      // unknown outcome.
+      guard clock.now + wait + Limits.minAttemptTime < deadline,
+        !outage.record(failure, at: clock.now)
+      else { throw effect.finalError(outage.cause(of: failure), isUnknown: isUnknown) }
+      if !isDirect {
+        // Stop retrying if the task is canceled during the backoff.
+        do { try await clock.sleep(for: wait) } catch {
+          throw effect.finalError(failure, isUnknown: isUnknown)
+        }
+      }
+    }
+  }
+
+  /// Performs a request that changes nothing, and returns its JSON response, parsed and raw.
+  func read<Value>(
+    _ request: HTTPRequest, _ parse: (inout JSONScanner) throws(JSONError) -> Value
+  ) async throws(ClientError) -> (Value, [UInt8]) {
+    try await perform(request, .read) { reply throws(ReplyError) in
+      (try ReplyReader.document(reply.body, parse), reply.body)
+    }
+  }
+
+  /// Performs a write whose response has no content.
+  func send(_ request: HTTPRequest, ifUnknown: UnknownOutcome = .fail) async throws(ClientError) {
+    try await perform(request, .write(ifUnknown: ifUnknown)) { _ in }
+  }
+
+  /// Logs in at a node that has just accepted the password. No request waits for it.
+  private func logInIfDue(with credentials: ClientCredentials?, at endpoint: Endpoint) {
+    guard let credentials, case .password(let user, let password) = credentials,
+      !configuration.isExternalCluster, tokens.isLoginDue(with: credentials, at: .now)
+    else { return }
+    Task {
+      let token = try? await attempt(
+        .login(user: user, password: password), at: endpoint, until: .now + configuration.deadline
+      ) { reply throws(ReplyError) in try ReplyReader.document(reply.body, ReplyReader.token) }
+      if let token { tokens.store(token, for: credentials, at: .now) }
+    }
+  }
+
+  private func advance(_ rotation: inout EndpointRotation, after error: ClientError) {
+    let failed = rotation.current
+    preference.recordFailure(failed)
+    rotation.advance(hint: error.leader.flatMap { Endpoint($0.client)?.secured(as: failed) })
+  }
+
+  /// Whether every node deduplicates writes by idempotency key. Older versions ignore the header.
+  private func supportsIdempotencyKeys(until deadline: ContinuousClock.Instant) async -> Bool {
+    if idempotencyKeys.isSupported { return true }
+    for endpoint in configuration.endpoints where deadline > .now {
+      let request = HTTPRequest(.get, "/v1/cluster")
+        .withAuthorization(tokens.authorization(for: configuration.effectiveCredentials))
+      let status = try? await attempt(request, at: endpoint, until: deadline) {
+        reply throws(ReplyError) in
+        try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+          try ReplyReader.clusterStatus(&scanner)
+        }
+      }
+      guard let status else { continue }
+      // A lagging node may report too low a feature level, which errs on the safe side.
+      guard status.level > .first else { return false }
+      idempotencyKeys.markSupported()
+      return true
+    }
+    return false
+  }
+
+  /// Sends the request once to one endpoint, with connect and reply timeouts.
+  private func attempt<Response>(
+    _ request: HTTPRequest, at endpoint: Endpoint, until deadline: ContinuousClock.Instant,
+    _ decode: (HTTPReply) throws(ReplyError) -> Response
+  ) async throws(AttemptFailure) -> Response {
+    let remaining = deadline - .now
+    guard remaining > .zero else {
+      throw AttemptFailure(.notSent("the deadline passed"), at: endpoint)
+    }
+    let reply: HTTPReply
+    do throws(ExchangeError) {
+      let connection = try await pool.lease(
+        endpoint, connectTimeout: min(configuration.connectTimeout, remaining))
+      let timeout = max(
+        .milliseconds(1), min(configuration.replyTimeout + request.wait, deadline - .now))
+      reply = try await exchange(request.bounded(by: timeout), on: connection, within: timeout)
+      pool.release(connection)
+    } catch let failure {
+      throw AttemptFailure(failure, at: endpoint)
+    }
+    guard reply.status < 300 else {
+      let isEtcdAPI = request.target.hasPrefix("/v3/")
+      throw AttemptFailure(refused: reply, at: endpoint, isEtcdAPI: isEtcdAPI)
+    }
+    do throws(ReplyError) { return try decode(reply) } catch let error {
+      throw AttemptFailure(error, at: endpoint)
+    }
+  }
+}
+
+extension KeyValueClient {
+  /// Sends a request and awaits the reply. A stalled node keeps its connections open, so its
+  /// liveness is probed periodically during a long wait.
+  private func exchange(
+    _ request: HTTPRequest, on connection: Connection, within timeout: Duration
+  ) async throws(ExchangeError) -> HTTPReply {
+    guard request.wait > Limits.watchIdleTimeout else {
+      return try await connection.exchange(request, timeout: TimeAmount(timeout))
+    }
+    let node: UInt64?
+    do throws(ExchangeError) {
+      let probeTimeout = TimeAmount(configuration.replyTimeout)
+      node = try await connection.exchange(.livenessProbe, timeout: probeTimeout).node
+    } catch {
+      if case .tlsRejected = error { throw error }
+      // The request itself has not been sent, so another node can safely be tried.
+      throw .notSent("\(connection.endpoint) accepts connections but does not respond")
+    }
+    let monitor = Task { await self.close(connection, whenUnresponsive: node) }
+    let pendingReply = connection.send(request, timeout: TimeAmount(timeout))
+    defer { monitor.cancel() }
+    do {
+      // Closing the connection removes the request from the server's wait queue.
+      return try await withTaskCancellationHandler {
+        try await pendingReply.get()
+      } onCancel: {
+        connection.close()
+      }
+    } catch {
+      throw error as? ExchangeError ?? .lost(error.shortDescription, cause: error.tlsCause)
+    }
+  }
+
+  /// Closes the connection when its node stops responding to probes, or a different node responds
+  /// at its address.
+  private func close(_ connection: Connection, whenUnresponsive node: UInt64?) async {
+    while (try? await Task.sleep(for: Limits.watchIdleTimeout / 3)) != nil {
+      let endpoint = connection.endpoint
+      let probe = try? await pool.lease(endpoint, connectTimeout: configuration.connectTimeout)
+      let reply = try? await probe?.exchange(
+        .livenessProbe, timeout: TimeAmount(Limits.watchIdleTimeout))
+      guard !Task.isCancelled else { return }
+      guard let probe, let reply, reply.node == node else { return connection.close() }
+      pool.release(probe)
+    }
+  }
+}
+
+extension HTTPRequest {
+  fileprivate static let livenessProbe = HTTPRequest(.get, "/livez")
+
+  fileprivate func withIdempotencyKey(_ idempotencyKey: String?) -> HTTPRequest {
+    guard let idempotencyKey else { return self }
+    var request = self
+    request.headers.append(("Idempotency-Key", idempotencyKey))
+    return request
+  }
+
+  fileprivate func withAuthorization(_ authorization: String?) -> HTTPRequest {
+    guard let authorization else { return self }
+    var request = self
+    request.headers.append(("Authorization", authorization))
+    return request
+  }
+
+  /// Adds a server-side timeout shorter than the client's, because only the server's reply reveals
+  /// the request's outcome. The margin allows for the server's half-second timer granularity.
+  func bounded(by timeout: Duration) -> HTTPRequest {
+    guard takesTimeout else { return self }
+    let milliseconds = max(1, timeout.nanoseconds / 1_000_000 * 3 / 5)
+    var bounded = self
+    bounded.target += "\(target.contains("?") ? "&" : "?")timeout_ms=\(min(milliseconds, 60_000))"
+    return bounded
+  }
+}
+
+extension Connection {
+  /// Sends a request and awaits its reply.
+  func exchange(_ request: HTTPRequest, timeout: TimeAmount) async throws(ExchangeError)
+    -> HTTPReply
+  {
+    do {
+      return try await send(request, timeout: timeout).get()
+    } catch let failure as ExchangeError {
+      throw failure
+    } catch {
+      throw .lost(error.shortDescription, cause: error.tlsCause)
+    }
+  }
+}
+
+extension AttemptFailure {
+  /// Whether the write might be taken without its name: the cluster's level is too low, the node is
+  /// of release 67a7e5d, or there is no room for another name.
+  fileprivate var mayBeIdempotencyKeyRejection: Bool {
+    guard isFromServer, error.outcome == .notApplied else { return false }
+    return error.code == .internalError || error.cause == .idempotencyKey
+  }
+}
+
+extension ClientError {
+  fileprivate var isLostReply: Bool { outcome == .unknown && code != .tooLarge }
+}
+
+extension RequestEffect {
+  fileprivate var usesIdempotencyKey: Bool {
+    if case .deduplicatedWrite = self { true } else { false }
+  }
+
+  func allowsResending(after error: ClientError) -> Bool {
+    switch error.outcome {
+    case .applied: false
+    // `locked` is not retried, because the request has already waited as long as the caller
+    // allowed.
+    case .notApplied: error.retryable && error.code != .locked
+    // The caller allowed a second attempt after an unknown outcome. Only a request that is too
+    // large is not repeated.
+    case .unknown:
+      error.code != .tooLarge && self != .write(ifUnknown: .fail)
+        && self != .deduplicatedWrite(ifUnknown: .fail)
+    }
+  }
+
+  /// Converts the last attempt's failure into the error for the whole operation.
+  func finalError(_ failure: AttemptFailure, isUnknown: Bool) -> ClientError {
+    let last = failure.error
+    switch self {
+    case .read:
+      return ClientError(
+        last.code, last.message, outcome: .notApplied, retryable: last.retryable,
+        leader: last.leader, cause: last.cause)
+    case .write where isUnknown && last.outcome != .applied,
+      .deduplicatedWrite where isUnknown && last.outcome != .applied:
+      // A server's own `unknown` error already explains the uncertainty.
+      let hasServerAdvice = last.outcome == .unknown && failure.isFromServer
+      let advice = "; the write may have been applied: check its result before retrying"
+      return ClientError(
+        last.code, last.message + (hasServerAdvice ? "" : advice), outcome: .unknown,
+        retryable: false,
+        leader: last.leader, cause: last.cause)
+    case .write, .deduplicatedWrite: return last
+    }
+  }
+}

@@ -1,0 +1,44 @@
+public import ClientProtocol
+internal import JSONText
+public import RaftTypes
+
+extension KeyValueClient {
+  /// Returns the store's revision at `time`, to the second, for historical reads. Throws `notFound`
+  /// if the retained history starts later.
+  public func moment(at time: LogTime) async throws(ClientError) -> RevisionTimestamp {
+    try await moment("time_ms=\(time.milliseconds)")
+  }
+
+  /// Returns when a revision was written, to the second. Throws `notFound` if its timestamp is no
+  /// longer retained.
+  public func moment(of revision: Revision) async throws(ClientError) -> RevisionTimestamp {
+    try await moment("written=\(revision.number)")
+  }
+
+  private func moment(_ query: String) async throws(ClientError) -> RevisionTimestamp {
+    let request = HTTPRequest(.get, "/v1/moment?\(query)")
+    return try await perform(request, .read) { reply throws(ReplyError) in
+      try ReplyReader.document(reply.body) { scanner throws(JSONError) in
+        var (revision, time): (UInt64?, UInt64?) = (nil, nil)
+        try ReplyReader.members(&scanner) { name, scanner throws(JSONError) in
+          switch name {
+          case "revision": revision = try scanner.readUInt64()
+          case "time_ms": time = try scanner.readUInt64()
+          default: return false
+          }
+          return true
+        }
+        return RevisionTimestamp(
+          revision: Revision(try ReplyReader.required(revision, "revision")),
+          time: LogTime(milliseconds: try ReplyReader.required(time, "time_ms")))
+      }
+    }
+  }
+
+  /// Returns the raw response body of a GET request for `path`.
+  package func document(_ path: String) async throws(ClientError) -> [UInt8] {
+    var request = HTTPRequest(.get, path)
+    request.takesTimeout = false
+    return try await perform(request, .read) { reply throws(ReplyError) in reply.body }
+  }
+}

@@ -1,0 +1,62 @@
+public import ClientProtocol
+public import RaftTypes
+
+/// The cluster's membership as seen by the leader, or by the responding node if there is no leader.
+public struct MembershipResponse: Hashable, Sendable {
+  /// A cluster member with its addresses and replication state.
+  public struct Member: Hashable, Sendable {
+    public let id: NodeID
+    public let standing: MemberStatus
+    /// `host:port` for peers and for clients.
+    public let peerAddress: String
+    public let clientAddress: String
+    /// The disk incarnation registered for this node ID.
+    public let disk: DiskIncarnation
+    /// The number of the leader's log entries that the member has not persisted yet; nil without a
+    /// leader.
+    public let lag: UInt64?
+    /// The voter that this member will replace once it has caught up.
+    public let replaces: NodeID?
+  }
+
+  /// The members, in ascending order of ID.
+  public let members: [Member]
+  /// Whether a membership change is in its joint consensus phase.
+  public let isJoint: Bool
+  /// Whether this configuration has been committed.
+  public let isCommitted: Bool
+  public let leader: NodeID?
+
+  /// The member with this id.
+  public subscript(id: NodeID) -> Member? { members.first { $0.id == id } }
+}
+
+/// A node's identity and local state, reported without contacting other nodes.
+public struct NodeInfoResponse: Hashable, Sendable {
+  public let id: NodeID
+  /// The incarnation ID of the node's disk, which is registered when the node joins a cluster.
+  public let disk: DiskIncarnation
+  /// The node's cluster, or nil if its data directory is empty and it is waiting to join one.
+  public let cluster: ClusterID?
+  /// The `host:port` on which the node listens for peers.
+  public let peerAddress: String
+  /// The process ID in the node's own PID namespace, which differs from the host's in a container.
+  public let pid: UInt32
+  /// The oldest readable revision. Nil for older versions, which do not report it.
+  public var oldestRevision: Revision?
+  /// The position of the node's last log entry, or nil if it is not reported.
+  package var lastEntry: LogPosition?
+  package var hasLeader = false
+  /// A founder's encoded state, if it has no cluster yet and the caller has root's certificate.
+  package var founding: ArraySlice<UInt8>?
+}
+
+/// The role that a new member should end up with.
+public enum MemberTargetRole: Hashable, Sendable {
+  /// The member is promoted to voter once it has caught up.
+  case voter
+  /// The member remains a learner.
+  case learner
+  /// The member becomes a voter in the same configuration change that removes the given node.
+  case replacement(of: NodeID)
+}

@@ -1,0 +1,51 @@
+/// Chooses the endpoint for each attempt of one operation. Does no I/O and reads no clock.
+///
+/// The rotation starts at the preferred endpoint and follows a leader hint immediately. Without a
+/// hint it goes through the configured list in order. Consecutive hints are limited, so that two
+/// nodes that each report the other as leader cannot trap an operation.
+struct EndpointRotation: Sendable {
+  /// The maximum number of consecutive leader hints followed before returning to the list.
+  static let hintLimit = 2
+
+  private let endpoints: [Endpoint]
+  private var cursor: Int
+  private var hintsFollowed = 0
+  private(set) var current: Endpoint
+  /// Whether `current` came from a leader hint, in which case it is tried without backoff.
+  private(set) var isHinted = false
+
+  /// - Precondition: `endpoints` is not empty.
+  init(_ endpoints: [Endpoint], preferred: Endpoint? = nil) {
+    precondition(!endpoints.isEmpty, "Itinerary: no endpoints")
+    self.endpoints = endpoints
+    current = preferred ?? endpoints[0]
+    // A preferred endpoint outside the list (a hint of an earlier operation) is followed by the
+    // whole list.
+    cursor = endpoints.firstIndex(of: current) ?? -1
+  }
+
+  /// A loopback hint is followed only if it is a configured endpoint. Through a forwarded port, the
+  /// node's `127.0.0.1` is not the client's, where a different cluster may be listening.
+  private func isUsable(_ hint: Endpoint) -> Bool {
+    !hint.isLocal || endpoints.contains(hint)
+  }
+
+  /// Moves on after `current` failed.
+  mutating func advance(hint: Endpoint?) {
+    if let hint, hint != current, hintsFollowed < Self.hintLimit, isUsable(hint) {
+      hintsFollowed += 1
+      isHinted = true
+      current = hint
+      return
+    }
+    hintsFollowed = 0
+    isHinted = false
+    let failed = current
+    // Skip the next list entry if it is the hinted endpoint that just failed.
+    for _ in 0..<2 {
+      cursor = (cursor + 1) % endpoints.count
+      current = endpoints[cursor]
+      if current != failed || endpoints.count == 1 { return }
+    }
+  }
+}

@@ -1,0 +1,69 @@
+public import ClientProtocol
+public import RaftTypes
+
+/// The service addresses, and the nodes that can hold them, as the leader sees them.
+///
+/// A policy, reason or state that is newer than this client is nil.
+public struct ServiceAddressList: Hashable, Sendable {
+  /// One service address. `ServiceAddressDefinition` describes the fields that it defines.
+  public struct Address: Hashable, Sendable {
+    public internal(set) var address = ""
+    public internal(set) var name = ""
+    public internal(set) var policy: ServiceAddress.Policy?
+    public internal(set) var nodes: [NodeID] = []
+    public internal(set) var interface: String?
+    public internal(set) var check: String?
+    public internal(set) var hook: String?
+    public internal(set) var apart: String?
+    public internal(set) var failback: Duration?
+
+    /// The node that holds the address. This, `since` and `reason` are nil while it is unassigned.
+    public internal(set) var holder: NodeID?
+    public internal(set) var since: LogTime?
+    public internal(set) var reason: AssignmentReason?
+    /// Whether a move or a removal is in progress.
+    public internal(set) var isMoving = false
+    /// How many more nodes can fail before none is left to hold the address.
+    public internal(set) var toleratedFailures: UInt64 = 0
+    /// Recent holders, oldest first.
+    public internal(set) var history: [PastHolder] = []
+    /// The fields of the address's definition, each value encoded as JSON. Empty for older servers.
+    package internal(set) var definition: [String: String] = [:]
+  }
+
+  /// A period in which a node held an address.
+  public struct PastHolder: Hashable, Sendable {
+    public internal(set) var node = NodeID(0)
+    /// Why the node got the address.
+    public internal(set) var reason: AssignmentReason?
+    public internal(set) var from = LogTime.zero
+    public internal(set) var until = LogTime.zero
+  }
+
+  /// A node that can hold addresses.
+  public struct Node: Hashable, Sendable {
+    public internal(set) var id = NodeID(0)
+    public internal(set) var isDrained = false
+    /// Nil if the node has not reported to the current leader.
+    public internal(set) var sinceLastReport: Duration?
+    public internal(set) var health: [Health] = []
+  }
+
+  /// Whether a node can hold one address.
+  public struct Health: Hashable, Sendable {
+    public internal(set) var address = ""
+    public internal(set) var state: ServiceHealth.State?
+    /// A description of the problem; empty if there is none.
+    public internal(set) var remark = ""
+  }
+
+  public let addresses: [Address]
+  public let nodes: [Node]
+
+  /// Whether the address has a holder that reports no problem with it.
+  package func isServing(_ address: Address) -> Bool {
+    guard let holder = address.holder else { return false }
+    let health = nodes.first { $0.id == holder }?.health.first { $0.address == address.address }
+    return health?.state ?? .healthy == .healthy
+  }
+}

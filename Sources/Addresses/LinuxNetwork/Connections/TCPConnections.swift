@@ -1,0 +1,82 @@
+import Glibc
+package import NetworkTypes
+
+/// Lists and resets the TCP connections of a local address (sock_diag(7)). Listening sockets are
+/// excluded.
+package enum TCPConnections {
+  /// Up to `Limits.maxFlows` connections of `address`, optionally filtered by local port.
+  package static func flows(
+    to address: IPAddress, port: UInt16? = nil
+  ) throws(NetworkError) -> [Flow] {
+    let socket = try NetlinkSocket(.socketDiagnostics)
+    return try entries(of: address, port: port, by: socket).prefix(Limits.maxFlows).map(\.flow)
+  }
+
+  /// Resets all connections of `address` and returns their count. Clients receive the RST only
+  /// while the fence is open. Throws `unsupported` without INET_DIAG_DESTROY, in which case only
+  /// the sockets' owner can close them.
+  @discardableResult
+  package static func reset(to address: IPAddress) throws(NetworkError) -> Int {
+    let socket = try NetlinkSocket(.socketDiagnostics)
+    var count = 0
+    for entry in try entries(of: address, port: nil, by: socket) {
+      do {
+        try socket.request([SocketDiagnostics.destroy(entry)], "reset a connection")
+        count += 1
+      } catch .refused(_, ENOENT), .refused(_, ESTALE) {
+        // The connection is already closed.
+      }
+    }
+    return count
+  }
+
+  /// Sends a tickle ACK to each client of the previous holder. The client responds, and this host
+  /// resets the unknown connection, so that even idle clients notice the failover. Needs
+  /// CAP_NET_RAW and an open fence. Unreachable clients are skipped.
+  package static func tickle(_ flows: [Flow]) throws(NetworkError) {
+    for family in [IPAddress.Family.v4, .v6] {
+      let flows = flows.filter { $0.local.family == family }
+      if !flows.isEmpty { try tickle(flows, family) }
+    }
+  }
+
+  private static func tickle(_ flows: [Flow], _ family: IPAddress.Family) throws(NetworkError) {
+    // raw(7): IPPROTO_RAW means that the header comes with the packet.
+    let descriptor = socket(
+      Int32(RTNetlinkMessages.code(of: family)),
+      Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue),
+      Int32(IPPROTO_RAW))
+    guard descriptor >= 0 else { throw .system("open a raw socket", errno) }
+    defer { close(descriptor) }
+    for flow in flows {
+      let packet = TickleACKPacket.bytes(to: flow)
+      _ = withSocketAddress(socketAddress(of: flow.remote)) { destination, length in
+        packet.withUnsafeBytes {
+          sendto(descriptor, $0.baseAddress, $0.count, 0, destination, length)
+        }
+      }
+    }
+  }
+
+  // linux/in.h struct sockaddr_in, linux/in6.h struct sockaddr_in6; the port is in the packet.
+  private static func socketAddress(of address: IPAddress) -> [UInt8] {
+    let family = ByteOrder.host(UInt16(RTNetlinkMessages.code(of: address.family)))
+    switch address.family {
+    case .v4: return family + [0, 0] + address.bytes + [UInt8](repeating: 0, count: 8)
+    case .v6: return family + [UInt8](repeating: 0, count: 6) + address.bytes + [0, 0, 0, 0]
+    }
+  }
+
+  private static func entries(
+    of address: IPAddress, port: UInt16?, by socket: NetlinkSocket
+  ) throws(NetworkError) -> [SocketDiagnostics.Entry] {
+    // A socket that listens on :: serves IPv4 too, and is listed among those of IPv6.
+    let families = address.family == .v4 ? [AF_INET, AF_INET6] : [AF_INET6]
+    var entries: [SocketDiagnostics.Entry] = []
+    for family in families {
+      let list = SocketDiagnostics.list(family: family, port: port ?? 0)
+      entries += try socket.dump(list, "list connections").compactMap(SocketDiagnostics.Entry.init)
+    }
+    return entries.filter { $0.flow.local == address }
+  }
+}

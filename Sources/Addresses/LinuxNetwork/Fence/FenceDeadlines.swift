@@ -1,0 +1,40 @@
+import Determinism
+import Glibc
+
+/// When the fence closes after a renewal, as both a relative timeout and a wall-clock deadline.
+struct FenceDeadlines: Equatable {
+  /// The wall clock is read before the boot clock, so a pause between the two can only make the
+  /// computed deadline earlier.
+  struct ClockReading {
+    let wall: UInt64
+    let boot: Instant
+
+    static func now() -> ClockReading {
+      let wall = BootClock.read(CLOCK_REALTIME)
+      return ClockReading(wall: wall, boot: BootClock.now())
+    }
+  }
+
+  /// Milliseconds from when the kernel reads the message.
+  let timeout: UInt64
+  /// Nanoseconds of CLOCK_REALTIME.
+  let wallDeadline: UInt64
+}
+
+extension FenceDeadlines {
+  /// Nil if less than a millisecond remains until `deadline` minus `margin`.
+  init?(until deadline: Instant, at reading: ClockReading, margin: TimeSpan) {
+    let left = deadline.since(reading.boot).since(margin)
+    let timeout = min(left.milliseconds, Limits.maxOpenDuration.milliseconds)
+    guard timeout > 0 else { return nil }
+    self.timeout = timeout
+    wallDeadline = reading.wall + timeout * 1_000_000
+  }
+}
+
+extension TimeSpan {
+  /// Subtracts `other`, saturating at zero.
+  fileprivate func since(_ other: TimeSpan) -> TimeSpan {
+    TimeSpan(nanoseconds: self > other ? nanoseconds - other.nanoseconds : 0)
+  }
+}

@@ -1,0 +1,164 @@
+/// One step of an nf_tables rule: a name and its attributes (linux/netfilter/nf_tables.h, `enum
+/// nft_expr_attributes`). All numbers are in network order; every value goes through register 1.
+struct NFTablesExpression: Sendable {
+  private static let register: [UInt8] = ByteOrder.network(UInt32(1))  // NFT_REG_1
+
+  /// Packet metadata that a rule can load (`enum nft_meta_keys`).
+  enum MetaKey: UInt32 {
+    case protocolNumber = 1  // NFT_META_PROTOCOL: the Ethernet type
+    case transport = 16  // NFT_META_L4PROTO
+    case wallClock = 30  // NFT_META_TIME_NS, kernel 5.4
+  }
+
+  /// `enum nft_payload_bases`.
+  enum Header: UInt32 {
+    case network = 1
+    case transport = 2
+  }
+
+  /// `enum nft_cmp_ops`. Values compare as bytes, so numbers must be in network order.
+  enum Comparison: UInt32 {
+    case equal = 0
+    case unequal = 1
+    case atLeast = 5
+  }
+
+  let name: String
+  private let attributes: [(type: UInt16, value: Value)]
+
+  private enum Value: Sendable {
+    case bytes([UInt8])
+    case nest([(type: UInt16, value: Value)])
+  }
+
+  private init(_ name: String, _ attributes: [(type: UInt16, value: Value)]) {
+    self.name = name
+    self.attributes = attributes
+  }
+
+  static func load(_ meta: MetaKey) -> NFTablesExpression {
+    NFTablesExpression("meta", [(1, .bytes(register)), (2, number(meta.rawValue))])
+  }
+
+  /// - Parameter after: the number of leading register bytes to preserve, a multiple of four.
+  static func load(_ header: Header, offset: Int, count: Int, after: Int = 0) -> NFTablesExpression
+  {
+    NFTablesExpression(
+      "payload",
+      [
+        (1, register(after: after)), (2, number(header.rawValue)), (3, number(UInt32(offset))),
+        (4, number(UInt32(count))),
+      ])
+  }
+
+  /// Matches if the comparison of the register with `value` holds.
+  static func compare(_ comparison: Comparison, _ value: [UInt8]) -> NFTablesExpression {
+    NFTablesExpression(
+      "cmp",
+      [(1, .bytes(register)), (2, number(comparison.rawValue)), (3, .nest([(1, .bytes(value))]))])
+  }
+
+  /// Matches if the register is not in the set, which the same batch added as `id`.
+  static func absent(from set: String, id: UInt32) -> NFTablesExpression {
+    let inverted: UInt32 = 1  // NFT_LOOKUP_F_INV
+    return NFTablesExpression(
+      "lookup", [(1, text(set)), (2, .bytes(register)), (4, number(id)), (5, number(inverted))])
+  }
+
+  /// Connection tracking fields (`enum nft_ct_keys`).
+  enum ConntrackKey: UInt32 {
+    case state = 0
+    case destinationPort = 12
+    case destinationV4 = 20
+    case destinationV6 = 22
+  }
+
+  /// Addresses and ports are those of the connection's first packet.
+  static func load(_ key: ConntrackKey) -> NFTablesExpression {
+    let direction: [(type: UInt16, value: Value)] = key == .state ? [] : [(3, .bytes([0]))]
+    return NFTablesExpression("ct", [(1, .bytes(register)), (2, number(key.rawValue))] + direction)
+  }
+
+  static func load(_ value: [UInt8]) -> NFTablesExpression {
+    NFTablesExpression("immediate", [(1, .bytes(register)), (2, .nest([(1, .bytes(value))]))])
+  }
+
+  /// Replaces the register's first `count` bytes by their Jenkins hash.
+  static func hash(count: Int, modulo: Int, seed: UInt32) -> NFTablesExpression {
+    NFTablesExpression(
+      "hash",
+      [
+        (1, .bytes(register)), (2, .bytes(register)), (3, number(UInt32(count))),
+        (4, number(UInt32(modulo))), (5, number(seed)),
+      ])
+  }
+
+  /// Replaces the register by its value in a map of the same batch.
+  static func map(_ name: String, id: UInt32) -> NFTablesExpression {
+    NFTablesExpression(
+      "lookup", [(1, text(name)), (2, .bytes(register)), (3, .bytes(register)), (4, number(id))])
+  }
+
+  /// DNAT to the address in the register and the port after it.
+  static func translateDestination(family: UInt8, addressLength: Int) -> NFTablesExpression {
+    NFTablesExpression(
+      "nat",
+      [
+        (1, number(1)), (2, number(UInt32(family))), (3, .bytes(register)),
+        (5, register(after: addressLength)),
+      ])
+  }
+
+  /// SNAT to the address in the register. The kernel keeps the source port if it is free.
+  static func translateSource(family: UInt8) -> NFTablesExpression {
+    NFTablesExpression("nat", [(1, number(0)), (2, number(UInt32(family))), (3, .bytes(register))])
+  }
+
+  /// Register 1 begins with the four-byte register NFT_REG32_00, whose number is 8.
+  private static func register(after bytes: Int) -> Value {
+    bytes == 0 ? .bytes(register) : number(UInt32(8 + bytes / 4))
+  }
+
+  /// Turns the eight bytes of the register from the host's order into the network's.
+  static let hostToNetwork = NFTablesExpression(
+    "byteorder",
+    [
+      (1, .bytes(register)), (2, .bytes(register)), (3, number(1)), (4, number(8)), (5, number(8)),
+    ])
+
+  /// Counts matching packets, for operators who list the ruleset.
+  static let count = NFTablesExpression("counter", [])
+
+  static let drop = verdict(0, to: nil)  // NF_DROP
+
+  static func go(to chain: String) -> NFTablesExpression { verdict(-4, to: chain) }  // NFT_GOTO
+
+  private static func verdict(_ code: Int32, to chain: String?) -> NFTablesExpression {
+    var verdict: [(type: UInt16, value: Value)] = [(1, .bytes(ByteOrder.network(code)))]
+    if let chain { verdict.append((2, text(chain))) }
+    // Register 0 is the verdict's.
+    return NFTablesExpression("immediate", [(1, number(0)), (2, .nest([(2, .nest(verdict))]))])
+  }
+
+  private static func number(_ value: UInt32) -> Value { .bytes(ByteOrder.network(value)) }
+  private static func text(_ value: String) -> Value { .bytes(Array(value.utf8) + [0]) }
+
+  /// NFTA_LIST_ELEM with NFTA_EXPR_NAME and NFTA_EXPR_DATA.
+  func write(into message: inout NetlinkMessage) {
+    message.nest(1) { element in
+      element.attribute(1, name)
+      element.nest(2) { Self.write(attributes, into: &$0) }
+    }
+  }
+
+  private static func write(
+    _ attributes: [(type: UInt16, value: Value)], into message: inout NetlinkMessage
+  ) {
+    for (type, value) in attributes {
+      switch value {
+      case .bytes(let bytes): message.attribute(type, bytes)
+      case .nest(let inner): message.nest(type) { write(inner, into: &$0) }
+      }
+    }
+  }
+}

@@ -1,0 +1,55 @@
+internal import Determinism
+package import NetworkTypes
+
+/// Finds the addresses and nftables fences that Quoin processes have left on this host.
+package enum LeftoverAddresses {
+  /// All tagged or fenced addresses, sorted. Their owning process may still be running.
+  package static func addresses() throws(NetworkError) -> [IPAddress] {
+    var found = try fencedAddresses()
+    let socket = try NetlinkSocket(.route)
+    for family in [IPAddress.Family.v4, .v6] {
+      let replies = try socket.dump(RTNetlinkMessages.listAddresses(family), "list addresses")
+      for reply in replies {
+        guard let entry = ConfiguredAddress(reply), entry.isOurs else { continue }
+        if !found.contains(entry.address) { found.append(entry.address) }
+      }
+    }
+    return found.sorted()
+  }
+
+  /// NFT_MSG_GETTABLE of linux/netfilter/nf_tables.h; none where the kernel has no nf_tables.
+  private static func fencedAddresses() throws(NetworkError) -> [IPAddress] {
+    do {
+      let socket = try NetlinkSocket(.netfilter)
+      // NFNL_SUBSYS_NFTABLES in the upper byte; struct nfgenmsg: NFPROTO_NETDEV, 0, 0.
+      let query = NetlinkMessage(10 << 8 | 1, .dump, header: [5, 0, 0, 0])
+      return try socket.dump(query, "list nftables fences").compactMap { reply in
+        // NFTA_TABLE_NAME is 1.
+        let name = reply.attributes(after: 4).first { $0.type == 1 }?.payload.prefix { $0 != 0 }
+        return name.flatMap { FenceRules.address(ofTable: String(decoding: $0, as: UTF8.self)) }
+      }
+    } catch .unsupported {
+      return []
+    }
+  }
+}
+
+extension FenceRules {
+  /// The address encoded in a fence's table name, or nil for another program's table.
+  static func address(ofTable name: String) -> IPAddress? {
+    var digits = Array(name.utf8)[...]
+    for letter in "quoin_".utf8 {
+      guard digits.popFirst() == letter else { return nil }
+    }
+    var bytes: [UInt8] = []
+    while let high = digits.popFirst(), let low = digits.popFirst() {
+      guard let byte = UInt8(String(decoding: [high, low], as: UTF8.self), radix: 16) else {
+        return nil
+      }
+      bytes.append(byte)
+    }
+    // The round trip rejects uppercase letters, signs and an odd number of digits.
+    guard let address = IPAddress(bytes: bytes), table(of: address) == name else { return nil }
+    return address
+  }
+}

@@ -1,0 +1,98 @@
+import Glibc
+import NetworkTypes
+
+/// Requests of rtnetlink(7) about addresses and links (linux/rtnetlink.h, linux/if_addr.h).
+enum RTNetlinkMessages {
+  /// The IFA_PROTO value that identifies Quoin's addresses after a crash; `ip address` shows `proto
+  /// 0x51` (ASCII Q). Requires kernel 5.18.
+  static let tag: UInt8 = 0x51
+  /// The IFA_LABEL suffix that identifies Quoin's IPv4 addresses on older kernels. For IPv6,
+  /// `ConfiguredAddress` uses a heuristic.
+  static let labelSuffix = ":vip"
+
+  static let noDuplicateDetection: UInt32 = 0x02  // IFA_F_NODAD
+  static let noPrefixRoute: UInt32 = 0x200  // IFA_F_NOPREFIXROUTE
+
+  /// RTM_NEWADDR: adds the address, or gives it a new lifetime in seconds.
+  static func setAddress(
+    _ address: IPAddress, on interface: NetworkInterface, seconds: UInt32
+  ) -> NetlinkMessage {
+    var message = NetlinkMessage(
+      20, [.create, .replace, .acknowledge], header: header(address, interface.index))
+    var flags = noPrefixRoute
+    var preferred = seconds
+    switch address.family {
+    case .v4:
+      message.attribute(3, label(on: interface.name))  // IFA_LABEL
+    case .v6:
+      flags |= noDuplicateDetection
+      // Deprecated from the start, so that local connections do not pick it as their source
+      // address.
+      preferred = 0
+    }
+    appendAddress(address, in: &message)
+    message.attribute(8, ByteOrder.host(flags))  // IFA_FLAGS
+    // struct ifa_cacheinfo: preferred, valid, and two stamps that only the kernel fills.
+    message.attribute(
+      6, ByteOrder.host(preferred) + ByteOrder.host(seconds) + [UInt8](repeating: 0, count: 8))
+    message.attribute(11, [tag])  // IFA_PROTO
+    return message
+  }
+
+  /// RTM_DELADDR.
+  static func removeAddress(_ address: IPAddress, index: Int32) -> NetlinkMessage {
+    var message = NetlinkMessage(21, .acknowledge, header: header(address, index))
+    appendAddress(address, in: &message)
+    return message
+  }
+
+  /// RTM_GETADDR: every address of the family, of all interfaces.
+  static func listAddresses(_ family: IPAddress.Family) -> NetlinkMessage {
+    NetlinkMessage(22, .dump, header: [code(of: family), 0, 0, 0] + ByteOrder.host(UInt32(0)))
+  }
+
+  /// RTM_GETROUTE: how a packet to the address would go.
+  static func route(to address: IPAddress) -> NetlinkMessage {
+    // struct rtmsg: family, destination and source lengths, five further bytes, u32 flags.
+    let length = UInt8(address.family.byteCount * 8)
+    let header = [code(of: address.family), length] + [UInt8](repeating: 0, count: 10)
+    var message = NetlinkMessage(26, [], header: header)
+    message.attribute(1, address.bytes)  // RTA_DST
+    return message
+  }
+
+  /// Whether a route lookup returned RTM_NEWROUTE with type RTN_LOCAL.
+  static func isLocal(_ reply: NetlinkReply) -> Bool {
+    reply.type == 24 && reply.payload.dropFirst(7).first == 2
+  }
+
+  /// RTM_GETLINK: every interface.
+  static func listLinks() -> NetlinkMessage {
+    NetlinkMessage(18, .dump, header: [UInt8](repeating: 0, count: 16))
+  }
+
+  static func code(of family: IPAddress.Family) -> UInt8 {
+    switch family {
+    case .v4: UInt8(AF_INET)
+    case .v6: UInt8(AF_INET6)
+    }
+  }
+
+  /// A long name is cut: IFNAMSIZ is 16 with the final zero, and the kernel takes any text.
+  private static func label(on interface: String) -> String {
+    var name = interface[...]
+    while name.utf8.count + labelSuffix.utf8.count > 15 { name.removeLast() }
+    return name + labelSuffix
+  }
+
+  // struct ifaddrmsg: family, prefix length, flags, scope (0: universe), u32 index.
+  private static func header(_ address: IPAddress, _ index: Int32) -> [UInt8] {
+    let prefix = UInt8(address.family.byteCount * 8)
+    return [code(of: address.family), prefix, 0, 0] + ByteOrder.host(index)
+  }
+
+  private static func appendAddress(_ address: IPAddress, in message: inout NetlinkMessage) {
+    message.attribute(2, address.bytes)  // IFA_LOCAL
+    message.attribute(1, address.bytes)  // IFA_ADDRESS
+  }
+}

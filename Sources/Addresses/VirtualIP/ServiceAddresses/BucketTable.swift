@@ -1,0 +1,35 @@
+package import ClientProtocol
+internal import Determinism
+internal import NetworkTypes
+
+/// Assigns the buckets of a balancer's connection hash to backends, by weighted rendezvous hashing.
+///
+/// It depends only on the seed and the backends, so a successor computes the holder's table. A
+/// change of one backend moves only buckets to or from that backend.
+package enum BucketTable {
+  /// For each bucket, an index into `backends`. Empty if none has a weight.
+  package static func assign(_ count: Int, to backends: [Balancer.Backend], seed: UInt32) -> [UInt8]
+  {
+    let backendHashes = backends.map { backend in
+      backend.address.bytes.reduce(mixed(UInt64(seed) << 16 | UInt64(backend.port))) {
+        mixed($0 ^ UInt64($1))
+      }
+    }
+    return (0..<UInt64(count)).compactMap { bucket in
+      var best: (score: UInt64, index: UInt8)?
+      for (index, backend) in backends.enumerated() {
+        var random = SeededRandom(seed: mixed(backendHashes[index] ^ bucket))
+        for _ in 0..<backend.weight {
+          let score = random.next()
+          if score >= best?.score ?? 0 { best = (score, UInt8(index)) }
+        }
+      }
+      return best?.index
+    }
+  }
+
+  private static func mixed(_ value: UInt64) -> UInt64 {
+    var random = SeededRandom(seed: value)
+    return random.next()
+  }
+}

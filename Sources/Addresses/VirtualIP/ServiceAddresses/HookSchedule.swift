@@ -1,0 +1,83 @@
+package import ClientProtocol
+package import Determinism
+
+/// When the hook of one address runs again, and what its failures mean for this node's health.
+package struct HookSchedule: Sendable {
+  /// The first argument of a hook.
+  package enum Action: String, Sendable {
+    case claim, verify, release
+  }
+
+  /// Why the last claim or verification failed. Nil once the failure no longer affects health.
+  package private(set) var failure: String?
+  /// When `takeDueAction` must be called next.
+  package private(set) var nextDeadline = Instant.distantFuture
+
+  private let firstRetry: TimeSpan
+  private var options = ServiceAddressOptions()
+  private var assignment: UInt64?
+  private var failures: UInt64 = 0
+
+  /// - Parameter firstRetry: doubles with each failure, five times at most.
+  package init(firstRetry: TimeSpan = .seconds(5)) { self.firstRetry = firstRetry }
+
+  /// - Parameter setupFailure: why the hook cannot run at all on this host.
+  /// - Returns: nil if nothing is wrong with the hook.
+  package func health(setupFailure: String? = nil) -> ServiceHealth? {
+    guard let reason = setupFailure ?? failure else { return nil }
+    return ServiceHealth(options.hookFailureCounts ? .failing : .healthy, reason)
+  }
+
+  /// Applies new options and resets the failure count.
+  package mutating func configure(_ new: ServiceAddressOptions, at now: Instant) {
+    let isChanged =
+      (options.hookFailureCounts, options.verifyInterval)
+      != (new.hookFailureCounts, new.verifyInterval)
+    (options, failures) = (new, 0)
+    if assignment == nil {
+      failure = nil
+    } else if isChanged {
+      scheduleNext(at: now)
+    }
+  }
+
+  /// The host holds the address, and runs the claim hook.
+  package mutating func claimed(_ assignment: UInt64) {
+    self.assignment = assignment
+    nextDeadline = .distantFuture
+  }
+
+  /// Records the result of a claim or verify hook for the assignment.
+  package mutating func finished(_ assignment: UInt64, failure: String?, at now: Instant) {
+    guard assignment == self.assignment else { return }
+    failures = failure == nil ? 0 : failures + 1
+    self.failure = failure
+    scheduleNext(at: now)
+  }
+
+  /// Records that the address was released.
+  package mutating func released(at now: Instant) {
+    assignment = nil
+    // Only a new claim can show that the hook works again, so the failure must expire.
+    nextDeadline = failure == nil ? .distantFuture : now + backOff * 6
+  }
+
+  /// - Returns: the hook action to run now, and its assignment number.
+  package mutating func takeDueAction(at now: Instant) -> (verb: Action, hold: UInt64)? {
+    guard now >= nextDeadline else { return nil }
+    nextDeadline = .distantFuture
+    guard let assignment else {
+      failure = nil
+      return nil
+    }
+    return (failure == nil ? .verify : .claim, assignment)
+  }
+
+  private mutating func scheduleNext(at now: Instant) {
+    // Hooks written before feature level 4 expect one claim per assignment.
+    let delay = failure != nil && options.hookFailureCounts ? backOff : options.verifyInterval
+    nextDeadline = delay.map { now + $0 } ?? .distantFuture
+  }
+
+  private var backOff: TimeSpan { firstRetry * (1 << min(max(failures, 1) - 1, 5)) }
+}

@@ -1,0 +1,139 @@
+package import Determinism
+
+/// An operation on one service address. The numbers identify assignments.
+package enum AddressLeaseAction: Hashable, Sendable {
+  /// Claim the address until the deadline. The result is `claimed` or `refused`.
+  case claim(UInt64, until: Instant)
+  /// Extend the lease to the deadline. There is no response.
+  case renew(UInt64, until: Instant)
+  /// Release the address, even if the claim is pending. `released` follows once the host no longer
+  /// serves it.
+  case release(UInt64)
+}
+
+/// The assignment and claim state of one service address on this node.
+///
+/// Invariants: the address is held only under a sublease and only for this node's current
+/// assignment; after a release, nothing is claimed until the host confirms it.
+struct LocalAddressState: Hashable, Sendable {
+  private enum Phase: Hashable, Sendable {
+    case free
+    case claiming(UInt64)
+    case holding(UInt64)
+    case releasing(UInt64)
+  }
+
+  private var phase = Phase.free
+  /// This node's assignment number in the address table, if any.
+  private(set) var number: UInt64?
+  /// The end of the sublease.
+  private var lease = Instant(nanoseconds: 0)
+  /// The lease deadline last sent to the host.
+  private var lastSentDeadline = Instant(nanoseconds: 0)
+  /// The earliest retry after a rejected claim.
+  private var retryAt = Instant(nanoseconds: 0)
+  /// When the address left behind by an exited vipguard expires. The guard may have sent a release
+  /// notice, so this assignment is never claimed again.
+  private var orphanedUntil: Instant?
+  private var hasReportedEnd = false
+  /// Ended assignments not yet collected by `takeEnded`.
+  private(set) var ended: [UInt64] = []
+
+  var isHolding: Bool { if case .holding = phase { true } else { false } }
+  var isIdle: Bool { phase == .free && number == nil && ended.isEmpty }
+
+  /// When `reconcile` must run even without an event.
+  func nextDeadline(after now: Instant) -> Instant {
+    switch phase {
+    case .free:
+      guard number != nil else { return .distantFuture }
+      if let orphanedUntil { return hasReportedEnd ? .distantFuture : orphanedUntil }
+      // Without a sublease, wait for the leader's response.
+      return now < retryAt && retryAt < lease ? retryAt : .distantFuture
+    case .claiming, .holding: return lease
+    case .releasing: return .distantFuture
+    }
+  }
+
+  mutating func setAssignment(to wanted: UInt64?) {
+    guard number != wanted else { return }
+    if phase == .free, let number { finish(number) }
+    number = wanted
+    lease = Instant(nanoseconds: 0)
+    retryAt = lease
+    orphanedUntil = nil
+    hasReportedEnd = false
+  }
+
+  mutating func extendLease(_ assignment: UInt64, until: Instant) {
+    if assignment == number { lease = max(lease, until) }
+  }
+
+  mutating func claimed(_ assignment: UInt64) {
+    if phase == .claiming(assignment) { phase = .holding(assignment) }
+  }
+
+  /// Handles a rejected claim or a lost address.
+  mutating func refused(_ assignment: UInt64, at now: Instant) {
+    guard phase == .claiming(assignment) || phase == .holding(assignment) else { return }
+    phase = .free
+    retryAt = now + Self.retryDelay
+    if assignment != number { finish(assignment) }
+  }
+
+  /// Handles vipguard's exit. The kernel expires the address at most `expiryMargin` after the
+  /// sublease.
+  mutating func guardGone(expiryMargin: TimeSpan) {
+    guard phase != .free else { return }
+    phase = .free
+    orphanedUntil = lastSentDeadline + expiryMargin
+  }
+
+  mutating func released(_ assignment: UInt64) {
+    guard phase == .releasing(assignment) else { return }
+    phase = .free
+    if assignment != number { finish(assignment) }
+  }
+
+  /// Returns the action that the host must perform now, if any.
+  mutating func reconcile(at now: Instant, leaseDuration: TimeSpan) -> AddressLeaseAction? {
+    switch phase {
+    case .claiming(let assignment), .holding(let assignment):
+      guard assignment == number, now < lease else {
+        phase = .releasing(assignment)
+        return .release(assignment)
+      }
+      // Update the kernel only when the lease has grown enough.
+      guard isHolding, lease >= lastSentDeadline + leaseDuration / 16 else { return nil }
+      lastSentDeadline = lease
+      return .renew(assignment, until: lease)
+    case .releasing: return nil
+    case .free:
+      guard let number else { return nil }
+      if let orphanedUntil {
+        if now >= orphanedUntil, !hasReportedEnd {
+          hasReportedEnd = true
+          ended.append(number)
+        }
+        return nil
+      }
+      guard now < lease, now >= retryAt else { return nil }
+      phase = .claiming(number)
+      lastSentDeadline = lease
+      return .claim(number, until: lease)
+    }
+  }
+
+  /// The assignments that have ended since the last call.
+  mutating func takeEnded() -> [UInt64] {
+    defer { ended = [] }
+    return ended
+  }
+
+  private mutating func finish(_ assignment: UInt64) {
+    // An exited guard may have left the address active, so other nodes must wait for its expiry.
+    if orphanedUntil == nil { ended.append(assignment) }
+  }
+
+  private static let retryDelay = TimeSpan.milliseconds(100)
+}

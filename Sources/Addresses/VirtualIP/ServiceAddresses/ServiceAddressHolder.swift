@@ -1,0 +1,154 @@
+package import ClientProtocol
+package import Determinism
+package import NetworkTypes
+package import RaftTypes
+
+/// An action for the host, and the service address that it applies to.
+package struct ServiceAddressAction: Hashable, Sendable {
+  package let address: IPAddress
+  package let action: AddressLeaseAction
+}
+
+/// An event for one service address on this host. The numbers identify assignments.
+package enum ServiceAddressEvent: Hashable, Sendable {
+  case claimed(UInt64)
+  /// The claim was rejected or the address was lost. No cleanup is needed.
+  case refused(UInt64)
+  /// This host no longer serves the address.
+  case released(UInt64)
+  /// vipguard exited.
+  case guardGone
+  /// This node's health for the address, or nil if not yet known.
+  case health(ServiceHealth?)
+}
+
+/// Holds the service addresses assigned to this node while the leader renews their subleases, and
+/// reports releases.
+///
+/// Invariant: an address is held for at most one sublease after sending the last report that the
+/// leader acknowledged.
+package struct ServiceAddressHolder: Hashable, Sendable {
+  private let node: NodeID
+  private let runID: UInt64
+  private let times: ServiceAddressTiming
+  private var states = SortedMap<IPAddress, LocalAddressState>()
+  /// The addresses in the replicated address table.
+  private var known: [IPAddress] = []
+  private var health = SortedMap<IPAddress, ServiceHealth>()
+  /// Ended assignments, kept until the address table reflects them.
+  private var released: [UInt64] = []
+  /// How long after a sublease this host may still serve an address if its processes crash or
+  /// freeze.
+  package var expiryMargin = TimeSpan.zero
+  /// When the in-flight report was sent.
+  private var reportSentAt: Instant?
+  private var nextReportAt = Instant(nanoseconds: 0)
+  /// When `reconcile` must run even without an event.
+  private var reconcileAt = Instant(nanoseconds: 0)
+
+  package init(node: NodeID, runID: UInt64, _ times: ServiceAddressTiming) {
+    self.node = node
+    self.runID = runID
+    self.times = times
+  }
+
+  /// - Parameter hasLeader: whether a leader is known to send reports to.
+  package func nextDeadline(hasLeader: Bool) -> Instant {
+    guard !states.isEmpty else { return .distantFuture }
+    return min(reconcileAt, hasLeader && reportSentAt == nil ? nextReportAt : .distantFuture)
+  }
+
+  package var isIdle: Bool { states.isEmpty }
+  package var held: [IPAddress] { states.filter { $1.isHolding }.map(\.0) }
+
+  // MARK: Address table
+
+  /// Applies the address table: addresses assigned to this node will be claimed, the rest released.
+  package mutating func update(_ entries: [ServiceAddressEntry], at now: Instant) {
+    reconcileAt = now
+    let numbers = entries.compactMap { $0.hold?.number }
+    released.removeAll { !numbers.contains($0) }
+    for entry in entries {
+      var state = states[entry.service.address] ?? LocalAddressState()
+      state.setAssignment(to: entry.isLeaving ? nil : ownAssignment(entry.hold))
+      states[entry.service.address] = state
+    }
+    known = entries.map(\.service.address)
+    for address in states.keys where !known.contains(address) {
+      _ = states.update(address) { $0.setAssignment(to: nil) }
+      health[address] = nil
+    }
+    reportSoon(at: now)
+  }
+
+  private func ownAssignment(_ assignment: AddressAssignment?) -> UInt64? {
+    guard let assignment, assignment.node == node, assignment.life == runID, !assignment.isRecalled
+    else { return nil }
+    return assignment.number
+  }
+
+  // MARK: Reports to the leader
+
+  package mutating func takeDueReport(at now: Instant) -> CandidateReport? {
+    guard reportSentAt == nil, now >= nextReportAt, !states.isEmpty else { return nil }
+    reportSentAt = now
+    nextReportAt = now + times.interval
+    var report = CandidateReport(life: runID, linger: times.sublease + expiryMargin)
+    report.released = released
+    report.health = health
+    return report
+  }
+
+  /// Makes a report due now, after a local change or a leader change.
+  package mutating func reportSoon(at now: Instant) { nextReportAt = min(nextReportAt, now) }
+
+  /// - Parameter allowed: the assignments that the leader renewed, or nil if the report failed.
+  package mutating func handleResponse(_ allowed: [UInt64]?, at now: Instant) {
+    guard let reportSentAt else { return }
+    self.reportSentAt = nil
+    guard let allowed else {
+      nextReportAt = now + times.interval / 4
+      return
+    }
+    guard !allowed.isEmpty else { return }
+    reconcileAt = now
+    let until = reportSentAt + times.sublease
+    states.updateAll { for number in allowed { $1.extendLease(number, until: until) } }
+  }
+
+  // MARK: Host events
+
+  package mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant)
+  {
+    reconcileAt = now
+    switch event {
+    case .claimed(let assignment): _ = states.update(address) { $0.claimed(assignment) }
+    case .refused(let assignment): _ = states.update(address) { $0.refused(assignment, at: now) }
+    case .released(let assignment): _ = states.update(address) { $0.released(assignment) }
+    case .guardGone: _ = states.update(address) { $0.guardGone(expiryMargin: expiryMargin) }
+    case .health(let found):
+      guard health[address] != found, states[address] != nil else { return }
+      health[address] = found
+      reportSoon(at: now)
+    }
+  }
+
+  /// Returns the actions that the host must perform now.
+  package mutating func reconcile(at now: Instant) -> [ServiceAddressAction] {
+    guard now >= reconcileAt else { return [] }
+    var actions: [ServiceAddressAction] = []
+    for address in states.keys {
+      let action = states.update(address) { $0.reconcile(at: now, leaseDuration: times.sublease) }
+      if let action = action ?? nil {
+        actions.append(ServiceAddressAction(address: address, action: action))
+      }
+      let ended = states.update(address) { $0.takeEnded() } ?? []
+      guard !ended.isEmpty else { continue }
+      released += ended
+      reportSoon(at: now)
+    }
+    if states.count > known.count { states.removeAll { $1.isIdle && !known.contains($0) } }
+    reconcileAt = states.values.reduce(.distantFuture) { min($0, $1.nextDeadline(after: now)) }
+    return actions
+  }
+}

@@ -1,0 +1,130 @@
+internal import Glibc
+internal import SystemPackage
+
+/// Where a command writes a file that the user has named.
+///
+/// Only a regular file may be replaced by renaming another over it. Symbolic links are followed,
+/// and `-`, open descriptors, FIFOs and devices are streams that are written in place.
+package final class OutputDestination {
+  /// The destination's name in messages.
+  package let name: String
+  /// The regular file, which need not exist; nil for a stream.
+  package let path: String?
+  private let stream: FileDescriptor?
+
+  private enum Kind {
+    case file(String)
+    /// A file descriptor that this process has inherited.
+    case descriptor(CInt)
+    case special
+  }
+
+  /// Opens a stream, which for a FIFO waits for a reader. Refuses a terminal.
+  package init(_ name: String) throws(CommandFailure) {
+    self.name = name == "-" ? "standard output" : name
+    let descriptor: CInt
+    switch try Self.kind(of: name) {
+    case .file(let file):
+      (path, stream) = (file, nil)
+      return
+    case .descriptor(let number): descriptor = fcntl(number, F_DUPFD_CLOEXEC, 3)
+    case .special: descriptor = open(name, O_WRONLY | O_TRUNC | O_NOCTTY | O_CLOEXEC)
+    }
+    guard descriptor >= 0 else { throw Self.failure(self.name, Errno(rawValue: errno)) }
+    (path, stream) = (nil, FileDescriptor(rawValue: descriptor))
+    guard isatty(descriptor) == 0 else {
+      throw CommandFailure(
+        "\(self.name) is a terminal, and the output is binary: redirect it, or specify a file",
+        status: .usage)
+    }
+  }
+
+  deinit { try? stream?.close() }
+
+  /// The path to replace, for a file that is read again later and so cannot be a stream.
+  package static func regularFile(_ name: String) throws(CommandFailure) -> String {
+    guard case .file(let path) = try kind(of: name) else {
+      throw CommandFailure("\(name) is not a regular file: specify a regular file", status: .usage)
+    }
+    return path
+  }
+
+  /// Appends to the stream. A broken pipe is an error, because the reader's copy is incomplete.
+  package func write(_ bytes: [UInt8]) throws(CommandFailure) {
+    do {
+      try stream?.writeAll(bytes)
+    } catch {
+      throw CommandFailure("cannot write \(name): \(error); the output is incomplete")
+    }
+  }
+
+  /// Makes what the stream has received durable, if it is a file or a disk.
+  package func sync() throws(CommandFailure) {
+    guard let stream, fsync(stream.rawValue) != 0, errno != EINVAL, errno != EROFS else { return }
+    throw Self.failure(name, Errno(rawValue: errno))
+  }
+
+  /// Whether the stream is the same file as the descriptor `other`.
+  package func isShared(with other: CInt) -> Bool {
+    var (own, others) = (stat(), stat())
+    guard let stream, fstat(stream.rawValue, &own) == 0, fstat(other, &others) == 0 else {
+      return false
+    }
+    return own.st_dev == others.st_dev && own.st_ino == others.st_ino
+  }
+
+  private static func kind(of name: String) throws(CommandFailure) -> Kind {
+    guard name != "-" else { return .descriptor(STDOUT_FILENO) }
+    guard !name.isEmpty else {
+      throw CommandFailure(
+        "the file name is empty; check for an unset shell variable", status: .usage)
+    }
+    // Let the kernel resolve the path first: it rejects loops, and links that fs.protected_symlinks
+    // forbids.
+    var status = stat()
+    guard stat(name, &status) == 0 || errno == ENOENT || errno == ENOTDIR else {
+      throw failure(name, Errno(rawValue: errno))
+    }
+    guard FileKind.of(name) != .directory, !name.hasSuffix("/") else {
+      throw CommandFailure("\(name) is a directory: specify a file in it", status: .usage)
+    }
+    var path = FilePath(name)
+    for _ in 0..<Limits.symbolicLinks {
+      let parent = path.removingLastComponent()
+      guard let directory = canonical(parent.isEmpty ? "." : parent.string),
+        FileKind.of(directory) == .directory, let last = path.lastComponent?.string
+      else {
+        throw CommandFailure(
+          "cannot write \(name): directory \(parent) does not exist", status: .usage)
+      }
+      // /dev/stdout and /dev/fd/3 resolve here. The parent process expects the data in the open
+      // file, so that file must not be replaced by a rename.
+      if directory == canonical("/proc/self/fd"), let number = CInt(last) {
+        return .descriptor(number)
+      }
+      if directory.hasPrefix("/proc/") { return .special }
+      path = FilePath(directory).appending(last)
+      guard let target = linkTarget(path) else {
+        return FileKind.of(path.string) == .stream ? .special : .file(path.string)
+      }
+      path = FilePath(directory).pushing(target)
+    }
+    throw failure(name, .tooManySymbolicLinkLevels)
+  }
+
+  private static func canonical(_ path: String) -> String? {
+    guard let resolved = realpath(path, nil) else { return nil }
+    defer { free(resolved) }
+    return String(cString: resolved)
+  }
+
+  private static func linkTarget(_ path: FilePath) -> FilePath? {
+    var buffer = [UInt8](repeating: 0, count: Int(PATH_MAX))
+    let length = readlink(path.string, &buffer, buffer.count)
+    return length > 0 ? FilePath(String(decoding: buffer[..<length], as: UTF8.self)) : nil
+  }
+
+  private static func failure(_ name: String, _ error: Errno) -> CommandFailure {
+    CommandFailure("cannot write \(name): \(error)")
+  }
+}

@@ -1,0 +1,43 @@
+package import AdminSupport
+internal import Glibc
+package import KeyValueClient
+internal import NIOCore
+internal import NIOPosix
+internal import NetworkTypes
+
+/// Finds and validates the address at which other hosts reach this machine.
+package enum AdvertisedAddress {
+  /// Returns the source address that the kernel selects for `endpoint`. No packet is sent.
+  package static func toward(_ endpoint: Endpoint) async throws(CommandFailure) -> String {
+    do {
+      let channel = try await DatagramBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+        .connect(host: endpoint.host, port: Int(endpoint.port)).get()
+      defer { channel.close(promise: nil) }
+      if let own = channel.localAddress?.ipAddress { return own }
+    } catch {}
+    throw CommandFailure(
+      "cannot reach \(endpoint): its name does not resolve, or there is no route to it")
+  }
+
+  /// Throws unless a node can listen at `host` and be reached there by other machines.
+  static func check(_ host: String) throws(CommandFailure) {
+    func failure(_ problem: String) -> CommandFailure {
+      CommandFailure("--host \(host) \(problem); nothing was changed", status: .usage)
+    }
+    guard let socketAddress = try? SocketAddress.makeAddressResolvingHost(host, port: 0),
+      let address = socketAddress.ipAddress.flatMap({ IPAddress($0) })
+    else { throw failure("is neither an IP address nor a resolvable name") }
+    let advice = "specify an address listed by `ip address`"
+    guard !address.isUnspecified, !address.isMulticast else {
+      throw failure("is a wildcard or multicast address: \(advice)")
+    }
+    guard !address.isLoopback || IPAddress(host) != nil || host == "localhost" else {
+      throw failure(
+        "resolves to \(address) here, which other machines cannot reach: \(advice), or correct "
+          + "/etc/hosts")
+    }
+    guard PortOwner.bindError(socketAddress) != EADDRNOTAVAIL else {
+      throw failure("is not an address of this machine: \(advice)")
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package import AdminSupport
+internal import ClusterBootstrap
+internal import KeyValueClient
+package import PosixStorage
+internal import RaftTypes
+internal import WriteAheadLog
+
+/// Offline operations on data directories.
+package enum OfflineNodeOperations {
+  /// Locks a directory, so that no node starts on it meanwhile.
+  package static func lock(_ directory: String) throws(CommandFailure) -> DirectoryLock {
+    guard try Paths.exists(directory) else {
+      throw CommandFailure("\(directory) does not exist")
+    }
+    do throws(DirectoryLockError) {
+      return try DirectoryLock(directory: directory)
+    } catch {
+      throw CommandFailure("\(error): stop it first; nothing was changed")
+    }
+  }
+
+  /// Throws if a directory is in use, or an interrupted apply is about to change it.
+  package static func checkIsIdle(_ directory: String) throws(CommandFailure) {
+    if let holder = try LocalCluster.holder(of: directory) {
+      throw CommandFailure("\(directory) is in use by \(holder): stop it first")
+    }
+    let change: EpochChange<PosixFileSystem>?
+    do throws(LogError) {
+      change = try EpochChange.found(on: PosixFileSystem(root: directory, access: .readOnly))
+    } catch {
+      throw CommandFailure("\(directory): \(error)")
+    }
+    if let change {
+      throw CommandFailure(
+        "\(directory)/\(change.prepared) was left by an interrupted kvctl recover apply; "
+          + "repeat that command")
+    }
+  }
+
+  /// Records the members' new addresses in each directory.
+  /// - Returns: the member that each directory belongs to.
+  package static func relocate(
+    _ directories: [String], to list: MemberList
+  ) throws -> [MemberList.Member] {
+    let moved = MovedMembers(
+      list.members.map {
+        MemberEndpoints(
+          id: NodeID($0.id), peerAddress: $0.peer.description,
+          clientAddress: $0.client.description)
+      })
+    // Validate all directories before writing to any.
+    let locks = try directories.map(lock)
+    defer { withExtendedLifetime(locks) {} }
+    let nodes = try directories.map { try Self.node(of: $0, in: list) }
+    for directory in directories {
+      do throws(LogError) {
+        try moved.write(PosixFileSystem(root: directory))
+      } catch {
+        throw CommandFailure("\(directory): \(error); repeat the command")
+      }
+    }
+    return nodes
+  }
+
+  private static func node(
+    of directory: String, in list: MemberList
+  ) throws(CommandFailure) -> MemberList.Member {
+    let id = try StagedRecovery.Directory(reading: directory).node.number
+    guard let member = list.members.first(where: { $0.id == id }) else {
+      throw CommandFailure(
+        """
+        \(directory) is node \(id), which is not listed in --members; list all members, including \
+        those that have not moved
+        """,
+        status: .usage)
+    }
+    return member
+  }
+}

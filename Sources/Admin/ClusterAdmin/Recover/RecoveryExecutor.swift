@@ -1,0 +1,106 @@
+package import AdminSupport
+internal import ClusterBootstrap
+internal import Determinism
+internal import Glibc
+package import KeyValueStore
+internal import PosixStorage
+internal import RaftTypes
+internal import WriteAheadLog
+
+/// Writes a plan's recovered state into the survivors' directories, as the initial state of the
+/// next epoch.
+package struct RecoveryExecutor {
+  package let plan: RecoveryPlan
+  /// The initial state of the recovered nodes.
+  package let state: Store
+  /// The copies whose nodes are the voters of the new epoch.
+  package let survivors: [SurvivingReplica]
+  /// The options for creating the new logs. Nodes later open them with their own options.
+  var options = LogOptions()
+
+  /// - Parameter kept: the IDs of the nodes to keep, or nil for all whose directories were given.
+  package init(
+    _ plan: RecoveryPlan, _ state: ReplayedState, keeping kept: [UInt64]?
+  ) throws(CommandFailure) {
+    self.plan = plan
+    var store = state.store
+    store.resume(at: UInt32(clamping: time(nil)))
+    self.state = store
+    let known = plan.copies.map { $0.node.number }
+    if let unknown = kept?.first(where: { !known.contains($0) }) {
+      throw CommandFailure(
+        "--keep-node \(unknown): no data directory of that node was specified", status: .usage)
+    }
+    survivors = plan.copies.filter { kept?.contains($0.node.number) ?? true }
+    for copy in survivors where plan.membership.members[copy.node] == nil {
+      throw CommandFailure(
+        "\(copy.directory): node \(copy.node.number) was not a member of the cluster; omit "
+          + "this directory")
+    }
+  }
+
+  /// Describes the new epoch's first snapshot. Voters get new disk incarnations, because votes and
+  /// acknowledgments from the old epoch no longer count.
+  func descriptor() -> SnapshotDescriptor {
+    var random = SystemRandomNumberGenerator()
+    let members = survivors.compactMap { copy in
+      plan.membership.members[copy.node]?.with(.none).on(DiskIncarnation(random.next()))
+    }
+    return SnapshotDescriptor(
+      position: plan.kept, logTime: state.appliedTime,
+      membership: Membership(voters: members),
+      cluster: plan.nextCluster.with(epochID: random.next()), stateHash: state.stateHash)
+  }
+
+  /// Prepares the new data of every survivor, and then exchanges it for the old. May be repeated.
+  package func run() throws(CommandFailure) {
+    try prepare()
+    for copy in survivors { try Self.finish(copy.directory) }
+  }
+
+  /// Stages the new data of every survivor, without touching the old data.
+  func prepare() throws(CommandFailure) {
+    let descriptor = descriptor()
+    for copy in survivors { try prepare(copy, descriptor) }
+  }
+
+  /// Stages the new data of one survivor.
+  func prepare(
+    _ copy: SurvivingReplica, _ descriptor: SnapshotDescriptor
+  ) throws(CommandFailure) {
+    guard let member = descriptor.membership.members[copy.node] else {
+      preconditionFailure("RecoveryApplication: \(copy.node) is no member of the new epoch")
+    }
+    let identity = DiskIdentity(
+      cluster: descriptor.cluster, node: copy.node, incarnation: member.incarnation)
+    do throws(LogError) {
+      let change = EpochChange(
+        PosixFileSystem(root: copy.directory), epoch: descriptor.cluster.epoch)
+      try state.format(try change.prepare(), identity, descriptor, options)
+    } catch {
+      if case .alreadyFormatted(let found) = error {
+        throw CommandFailure(
+          "\(copy.directory)/\(found.joined(separator: ", ")) contains data saved by an "
+            + "earlier recovery; move it elsewhere first; nothing was changed")
+      }
+      throw CommandFailure(
+        "cannot prepare \(copy.directory): \(error); no node's data was changed, repeat the command"
+      )
+    }
+  }
+
+  /// Replaces a directory's active data with its staged data.
+  package static func finish(_ directory: String) throws(CommandFailure) {
+    do throws(LogError) {
+      guard let change = try EpochChange.found(on: PosixFileSystem(root: directory)) else {
+        return
+      }
+      try change.complete()
+      // The staging directory is empty now, and a failure to remove it is harmless.
+      rmdir("\(directory)/\(change.prepared)")
+    } catch {
+      throw CommandFailure(
+        "\(directory): \(error); the recovery is incomplete; repeat the command")
+    }
+  }
+}

@@ -1,0 +1,33 @@
+package import AdminSupport
+package import Certificates
+internal import FoundationEssentials
+internal import NetworkTypes
+package import NodeConfig
+
+extension CertificateAuthority {
+  /// Generates the CA of a new cluster.
+  package static func generate() throws(CommandFailure) -> CertificateAuthority {
+    do { return try CertificateAuthority(at: Date()) } catch { throw CommandFailure("\(error)") }
+  }
+}
+
+extension CertificateDirectory {
+  /// The membership index in the certificate of a node that does not know the current one. It is
+  /// higher than any real index.
+  package static let unknownMembership = UInt64.max >> 2
+
+  /// Issues a new node's certificate, so that it uses TLS from its first start.
+  /// - Parameter since: the log index of the current membership.
+  package func provision(
+    with ca: CertificateAuthority, for node: BasicNodeConfiguration, since: UInt64
+  ) throws(CommandFailure) {
+    do {
+      try write(
+        ca, for: .node(node.id, since: since), hosts: [node.client.host, node.peer.host],
+        at: Date())
+      try setDesiredModes(.on)
+    } catch {
+      throw CommandFailure("\(path): \(error)")
+    }
+  }
+}

@@ -1,0 +1,57 @@
+package import AdminSupport
+internal import Glibc
+internal import NodeConfig
+internal import PosixStorage
+internal import RaftTypes
+internal import WriteAheadLog
+
+extension ClusterCreation {
+  /// Finishes a creation that was interrupted after the first node was activated, when the data of
+  /// all others is completely staged. Does nothing in any other state.
+  package static func finishInterrupted(_ directory: String) throws(CommandFailure) {
+    var staged: [(path: String, cluster: ClusterID)] = []
+    var activated: [ClusterID] = []
+    for path in try LocalCluster.nodeDirectories(directory) {
+      let files = PosixFileSystem(root: path, access: .readOnly)
+      if let cluster = try? LogContents.identity(files).cluster { activated.append(cluster) }
+      guard let cluster = try stagedCluster(files) else { continue }
+      staged.append((path, cluster))
+      if try !LocalCluster.names(in: path).allSatisfy(NodeDirectory.isNonData) {
+        activated.append(cluster)
+      }
+    }
+    for (path, cluster) in staged where activated.contains(cluster) { try finish(path) }
+  }
+
+  /// Activates a node's staged data. Idempotent.
+  static func finish(_ path: String) throws(CommandFailure) {
+    do throws(LogError) {
+      guard let change = try EpochChange.found(on: PosixFileSystem(root: path)) else { return }
+      // Move node.yaml first: a directory with this file but no data marks an activation that must
+      // be finished.
+      let file = "\(path)/\(change.prepared)/\(BasicNodeConfiguration.name)"
+      guard rename(file, "\(path)/\(BasicNodeConfiguration.name)") == 0 || errno == ENOENT else {
+        throw LogError.file(.io(path: file, operation: "rename", code: errno))
+      }
+      try change.complete()
+      rmdir("\(path)/\(change.prepared)")
+      rmdir("\(path)/\(change.aside)")
+    } catch {
+      throw CommandFailure(
+        "\(path): \(error); the cluster was only partly created; run the command again")
+    }
+  }
+
+  /// The cluster whose data is staged in an otherwise empty directory. Nil if a recovery has moved
+  /// old data aside, which `recover apply` finishes.
+  private static func stagedCluster(_ files: PosixFileSystem) throws(CommandFailure) -> ClusterID? {
+    do throws(LogError) {
+      guard let change = try EpochChange.found(on: files), try change.stage() == .interrupted,
+        let old = try? LocalCluster.names(in: "\(files.root)/\(change.aside)"), old.isEmpty
+      else { return nil }
+      return try change.identity().cluster
+    } catch {
+      throw CommandFailure("\(files.root): \(error)")
+    }
+  }
+}

@@ -1,0 +1,94 @@
+package import AdminSupport
+package import BinaryCodec
+package import ClientProtocol
+package import KeyValueClient
+internal import RaftTypes
+
+/// Compares old and current keys in order, and undoes each difference.
+package struct KeyRangeReverter {
+  private let client: KeyValueClient
+  private let isDryRun: Bool
+  private var restored = 0
+  private var deleted = 0
+  private var leased = 0
+  /// Keys beyond `SizeLimits`, which release 0.2.0 let etcd's lock and election calls create.
+  private var skipped = 0
+  private var batch = WriteBatch()
+  private let monitor: any ProgressMonitor
+
+  /// - Parameter isDryRun: writes nothing, and passes the changes to `preview` instead.
+  package init(
+    _ client: KeyValueClient, isDryRun: Bool, monitor: any ProgressMonitor
+  ) {
+    self.client = client
+    self.isDryRun = isDryRun
+    self.monitor = monitor
+  }
+
+  /// Reverts the keys in `range`.
+  /// - Parameters:
+  ///   - before: returns the old keys in order, then nil.
+  ///   - preview: gets each change of a dry run: the key, and whether it would be deleted.
+  package mutating func run(
+    _ range: KeyRange, to before: () async throws -> KeyValue?,
+    preview: (_ key: Bytes, _ isDeletion: Bool) throws -> Void
+  ) async throws {
+    var current = client.range(RangeQuery(range: range)).makeAsyncIterator()
+    var (old, new) = (try await before(), try await current.next())
+    while let key = [old?.key, new?.key].compactMap(\.self).min(by: {
+      $0.lexicographicallyPrecedes($1)
+    }) {
+      let oldItem = old?.key == key ? old : nil
+      let item = new?.key == key ? new : nil
+      if oldItem != nil { old = try await before() }
+      if item != nil { new = try await current.next() }
+      guard oldItem?.value != item?.value else { continue }
+      // Skip leased keys: a restored lock would never expire, and a current one would be taken from
+      // its holder.
+      guard oldItem?.lease == nil, item?.lease == nil else {
+        leased += 1
+        continue
+      }
+      try await undo(key, item, oldItem, preview)
+    }
+    try await write()
+    guard skipped > 0, !isDryRun else { return }
+    throw CommandFailure(
+      "\(summary), but skipped \(NumberFormat.counted(skipped, "key")) over the size limits")
+  }
+
+  /// A message with the numbers of restored, deleted and skipped keys.
+  package var summary: String {
+    "restored \(NumberFormat.counted(restored, "key")) and deleted \(NumberFormat.grouped(deleted))"
+      + (leased > 0 ? " (skipped \(NumberFormat.counted(leased, "key")) attached to a lease)" : "")
+  }
+
+  private mutating func undo(
+    _ key: Bytes, _ item: KeyValue?, _ oldItem: KeyValue?, _ preview: (Bytes, Bool) throws -> Void
+  ) async throws {
+    let next = WriteBatch.Write(
+      key: key, value: oldItem?.value, expected: item?.modRevision ?? Revision(0))
+    if let rejection = next.rejection() {
+      skipped += 1
+      return monitor.warn("skipped \(rejection)")
+    }
+    guard !isDryRun else { return try preview(key, oldItem == nil) }
+    if !batch.hasRoom(for: next) { try await write() }
+    batch.append(next)
+  }
+
+  private mutating func write() async throws {
+    guard !batch.isEmpty else { return }
+    let transaction = batch.transaction
+    // Not resent on an unknown outcome, because the comparisons would fail the second time.
+    guard try await client.transact(transaction).result.succeeded else {
+      throw CommandFailure(
+        "another client is writing these keys: \(restored + deleted) keys were reverted; "
+          + "repeat the command for the rest", status: .negative)
+    }
+    for step in transaction.success {
+      if case .put = step { restored += 1 } else { deleted += 1 }
+    }
+    batch = WriteBatch()
+  }
+}

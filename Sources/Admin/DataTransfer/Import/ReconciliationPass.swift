@@ -1,0 +1,153 @@
+internal import AdminSupport
+internal import BinaryCodec
+internal import ClientProtocol
+internal import KeyValueClient
+
+/// One pass that compares the source's keys at a revision with the destination's, and writes those
+/// that differ. An import copies, repairs and verifies with it.
+struct ReconciliationPass {
+  /// Counts keys, and keeps the first few for a message.
+  struct KeySample {
+    private(set) var count = 0
+    private var names: [String] = []
+
+    mutating func add(_ key: Bytes) {
+      count += 1
+      if names.count < Limits.shownKeys { names.append(WriteBatch.Write.quoted(key)) }
+    }
+
+    var text: String { names.joined(separator: ", ") + (count > names.count ? ", …" : "") }
+  }
+
+  /// Keys of the source that are now in the destination.
+  private(set) var copied = 0
+  /// Keys that the destination lacked or had in another state.
+  private(set) var different = KeySample()
+  /// Keys that only the destination has or, when pruning, had.
+  private(set) var extra = KeySample()
+  /// Keys that exceed `SizeLimits`.
+  private(set) var oversized = 0
+
+  private let source: EtcdSource
+  private let writer: ImportWriter
+  private let revision: UInt64
+  private let prunes: Bool
+  private let isVerifying: Bool
+  private let monitor: any ProgressMonitor
+
+  /// - Parameter isVerifying: the keys were copied before, so few differences are expected.
+  init(
+    _ source: EtcdSource, at revision: UInt64, to writer: ImportWriter, prunes: Bool,
+    isVerifying: Bool, monitor: any ProgressMonitor
+  ) {
+    self.source = source
+    self.revision = revision
+    self.writer = writer
+    self.prunes = prunes
+    self.isVerifying = isVerifying
+    self.monitor = monitor
+  }
+
+  /// - Returns: false if `isInterrupted` ended the pass early.
+  mutating func run(isInterrupted: () -> Bool) async throws -> Bool {
+    defer { monitor.clear() }
+    var (start, size): (Bytes, AdaptivePageSize) = ([0], AdaptivePageSize())
+    while !isInterrupted() {
+      let page = try await page(from: start, &size)
+      let end = page.more ? page.items.last.map { $0.key + [0] } : nil
+      try await reconcile(try await differences(page.items, from: start, to: end))
+      monitor.update(
+        share: nil, "\(isVerifying ? "verified " : "")\(NumberFormat.grouped(copied)) keys")
+      guard let end else { return true }
+      start = end
+    }
+    return false
+  }
+
+  private func page(
+    from start: Bytes, _ size: inout AdaptivePageSize
+  ) async throws(ClientError) -> EtcdSource.Page {
+    while true {
+      do throws(ClientError) {
+        let page = try await source.page(from: start, at: revision, limit: size.keys)
+        let bytes = page.items.reduce(0) { $0 + $1.key.count + $1.value.count }
+        size.received(keys: page.items.count, bytes: bytes)
+        return page
+      } catch {
+        // A page that is far too large may also time out, or make the server close the connection.
+        guard [.tooLarge, .timeout, .connectionLost].contains(error.code), size.shrink() else {
+          throw error
+        }
+      }
+    }
+  }
+
+  /// Returns the items that are missing or different in the destination, and counts or prunes its
+  /// extra keys.
+  /// - Parameter items: All source keys from `start` up to `end`, which is unbounded if nil.
+  private mutating func differences(
+    _ items: [EtcdSource.Item], from start: Bytes, to end: Bytes?
+  ) async throws -> [EtcdSource.Item] {
+    // An oversized source key produces an oversized bound. Truncating it selects the same
+    // destination keys.
+    let (start, end) = (start.prefix(SizeLimits.boundBytes), end?.prefix(SizeLimits.boundBytes))
+    guard start != end else { return items }
+    let range = KeyRange(start: start, end: end.map { .before($0) } ?? .unbounded)
+    var (rest, differing, deletions) = (items[...], [EtcdSource.Item](), [EtcdWatchStream.Change]())
+    var destination = writer.client.range(RangeQuery(range: range)).makeAsyncIterator()
+    while let present = try await destination.next() {
+      while let item = rest.first, item.key.lexicographicallyPrecedes(present.key) {
+        differing.append(rest.removeFirst())
+      }
+      if let item = rest.first, item.key == present.key {
+        rest.removeFirst()
+        if writer.matches(item, present) { copied += 1 } else { differing.append(item) }
+        continue
+      }
+      extra.add(present.key)
+      if prunes { deletions.append(.delete(Bytes(Array(present.key)))) }
+      if deletions.count >= Limits.pageKeys {
+        try await writer.write(deletions)
+        deletions = []
+      }
+    }
+    try await writer.write(deletions)
+    return differing + rest
+  }
+
+  /// Writes the differing items. Leases are not versioned, so a key's lease may have ended or had
+  /// its ID reused since `revision`. The key may still exist under another lease, so its current
+  /// version is read from the source.
+  private mutating func reconcile(_ differing: [EtcdSource.Item]) async throws {
+    let items = differing.filter { checkSize($0) }
+    let ended = try await writer.leases.grantMissing(items.compactMap(\.leaseID))
+    let (source, isVerifying) = (source, isVerifying)
+    let current = try await items.concurrentMap { item -> EtcdSource.Item? in
+      guard let lease = item.leaseID, isVerifying || ended.contains(lease) else { return item }
+      return try await source.item(item.key)
+    }
+    var (changes, unchanged) = ([EtcdWatchStream.Change](), Set<Bytes>())
+    for (item, newest) in zip(items, current) {
+      guard let newest else {
+        changes.append(.delete(item.key))
+        continue
+      }
+      guard checkSize(newest) else { continue }
+      changes.append(.put(newest))
+      copied += 1
+      if newest.revision == item.revision { unchanged.insert(item.key) }
+    }
+    let skipped = Set(try await writer.write(changes))
+    copied -= skipped.count
+    for item in items where unchanged.contains(item.key) || skipped.contains(item.key) {
+      different.add(item.key)
+    }
+  }
+
+  private mutating func checkSize(_ item: EtcdSource.Item) -> Bool {
+    guard let rejection = item.rejection else { return true }
+    monitor.warn("skipped \(rejection)")
+    oversized += 1
+    return false
+  }
+}

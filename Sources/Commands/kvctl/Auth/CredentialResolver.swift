@@ -1,0 +1,89 @@
+internal import ClusterAdmin
+internal import Glibc
+internal import KeyValueClient
+
+/// Resolves kvctl's credentials from `--user`, the environment, or the token saved by `kvctl
+/// login`.
+enum CredentialResolver {
+  /// - Parameters:
+  ///   - user: `NAME` or `NAME:PASSWORD`.
+  ///   - endpoints: selects the saved token, which is sent only to the cluster that issued it.
+  static func credentials(
+    _ user: String?, _ endpoints: [Endpoint]
+  ) throws(CommandFailure) -> ClientCredentials? {
+    guard let text = user ?? Environment.current["QUOIN_USER"] else {
+      return LoginFile.token(for: endpoints).map { .token($0) }
+    }
+    let (name, password) = try nameAndPassword(text)
+    return .password(user: name, password: password)
+  }
+
+  /// Splits `NAME:PASSWORD`. For a bare name, reads the password from a file or a prompt.
+  static func nameAndPassword(_ text: String) throws(CommandFailure) -> (String, String) {
+    guard let colon = text.firstIndex(of: ":") else { return (text, try password(of: text)) }
+    return (String(text[..<colon]), String(text[text.index(after: colon)...]))
+  }
+
+  /// Reloads the credentials if that needs no prompt, to pick up a new `kvctl login` or a changed
+  /// password file.
+  static func reloaded(_ user: String?, _ endpoints: [Endpoint]) -> ClientCredentials? {
+    let isNamed = (user ?? Environment.current["QUOIN_USER"]) != nil
+    let hasFile = Environment.current["QUOIN_PASSWORD_FILE"].map(InputFile.canBeReread) ?? false
+    return !isNamed || hasFile ? try? credentials(user, endpoints) : nil
+  }
+
+  /// Reads the password from `QUOIN_PASSWORD_FILE`, or prompts for it.
+  static func password(of user: String) throws(CommandFailure) -> String {
+    guard let file = Environment.current["QUOIN_PASSWORD_FILE"] else {
+      return try Terminal.readSecret("Password for \(user): ")
+    }
+    return try read(file)
+  }
+
+  static func read(_ file: String) throws(CommandFailure) -> String {
+    let bytes: ArraySlice<UInt8>
+    do throws(CommandFailure) { bytes = try InputFile(file).readAll(limit: 4096) } catch {
+      throw CommandFailure("cannot read the password: \(error.message)")
+    }
+    return String(decoding: bytes.prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
+  }
+
+  /// A new password: from a file, or typed twice.
+  static func newPassword(of user: String, _ file: String?) throws(CommandFailure) -> String {
+    if let file { return try read(file) }
+    let first = try Terminal.readSecret("New password for \(user): ")
+    guard !first.isEmpty else { throw CommandFailure("the password must not be empty") }
+    guard Terminal.isInteractive else { return first }
+    guard try Terminal.readSecret("Repeat the password: ") == first else {
+      throw CommandFailure("the passwords do not match; nothing was changed")
+    }
+    return first
+  }
+}
+
+extension Terminal {
+  /// Reads a line from standard input. On a terminal, shows the prompt and disables echo.
+  static func readSecret(_ prompt: String) throws(CommandFailure) -> String {
+    var before = termios()
+    let isHidden = isInteractive && tcgetattr(STDIN_FILENO, &before) == 0
+    if isHidden {
+      write(prompt, to: .error)
+      var hidden = before
+      hidden.c_lflag &= ~tcflag_t(ECHO)
+      tcsetattr(STDIN_FILENO, TCSAFLUSH, &hidden)
+    }
+    defer {
+      if isHidden {
+        tcsetattr(STDIN_FILENO, TCSAFLUSH, &before)
+        write("\n", to: .error)
+      }
+    }
+    guard let line = readLine() else {
+      throw CommandFailure(
+        """
+        a password is required, but standard input ended; type it on a terminal, or pipe it in
+        """)
+    }
+    return line
+  }
+}

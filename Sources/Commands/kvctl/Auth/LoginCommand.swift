@@ -1,0 +1,149 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import Glibc
+internal import KeyValueClient
+internal import NetworkTypes
+
+struct LoginCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "login", abstract: "Log in, and save the cluster and a token for later commands.",
+    discussion: """
+      With a URL, the endpoints and the CA are saved as a context, which later commands use. \
+      Compare the CA's fingerprint with that of kvctl ca show on a member.
+
+      You can omit https:// before an IP address. You can also omit it before a domain name if you \
+      give a user name too; a name by itself is read as a user name.
+
+      The token is saved in ~/.config/quoin/login and used only for the same endpoints. It expires \
+      after 12 hours, or when the user's password or permissions change. kvctl logout deletes it.
+
+      Examples:
+        kvctl login 10.0.0.100 ann
+        kvctl login https://10.0.0.100 ann --context production
+        kvctl login ann
+      """)
+
+  @Argument(
+    help: ArgumentHelp("Cluster URL, user name (default: root), or both.", valueName: "url-or-user")
+  )
+  var words: [String] = []
+  @Option(
+    help: ArgumentHelp(
+      "Trust the CA without a prompt if it has this SHA-256 fingerprint (see kvctl ca show).",
+      valueName: "hex"))
+  var fingerprint: String?
+  @OptionGroup var connection: ConnectionOptions
+
+  private var addressIndex: Int? {
+    if let index = words.firstIndex(where: { $0.contains("://") }) { return index }
+    if let index = words.firstIndex(where: Self.isAddress) { return index }
+    // A bare name is treated as a user name, unless the other arguments show that it is a host.
+    let isHost = fingerprint != nil || words.count > 1 && words[0].contains(".")
+    return isHost ? words.indices.first : nil
+  }
+
+  var url: String? {
+    addressIndex.map { index in
+      let word = words[index]
+      if word.contains("://") { return word }
+      return IPAddress(word)?.family == .v6 ? "https://[\(word)]" : "https://\(word)"
+    }
+  }
+
+  var user: String? {
+    words.indices.first { $0 != addressIndex && !words[$0].contains("://") }.map { words[$0] }
+  }
+
+  /// Whether the argument is an IP address, localhost, or a domain name with port 7379. Any other
+  /// argument with a colon is `user:password`.
+  private static func isAddress(_ word: String) -> Bool {
+    if IPAddress(word) != nil { return true }
+    guard let host = (Endpoint(word) ?? Endpoint(word + ":7379"))?.host else { return false }
+    return IPAddress(host) != nil || host == "localhost"
+      || host.contains(".") && word.hasSuffix(":7379")
+  }
+
+  func validate() throws {
+    guard words.count == [url, user].count(where: { $0 != nil }) else {
+      throw ValidationError(
+        "Specify a URL such as https://10.0.0.100, a user name, or one of each.")
+    }
+    guard url != nil || fingerprint == nil else {
+      throw ValidationError("--fingerprint needs a URL.")
+    }
+  }
+
+  func run() async throws {
+    let dialer = Dialer()
+    let context = try await newContext()
+    let endpoints =
+      try context.map { try connection.access.resolveEndpoints(nil, in: $0, dialer: dialer) }
+      ?? connection.access.resolveEndpoints(connection.endpoints, dialer: dialer)
+    let (name, password) = try CredentialResolver.nameAndPassword(
+      connection.access.user ?? user ?? "root")
+    let usable =
+      try context == nil
+      ? connection.access.checkingVIP(endpoints, given: connection.endpoints, dialer: dialer)
+      : endpoints
+    var configuration = ClientConfiguration(
+      toward: usable, deadline: connection.timeout.duration, dialer: dialer)
+    configuration.credentials = .password(user: name, password: password)
+    let token = try await KeyValueClient(configuration).signIn(user: name, password: password)
+    try LoginFile.save(token, for: endpoints)
+    guard let context else { return }
+    try context.save()
+    Terminal.write("logged in as \(name); the current context is \(context.name)\n", to: .error)
+  }
+
+  private func newContext() async throws -> ClusterContext? {
+    guard let endpoints = try ConnectionOptions.parseEndpoints(url), let first = endpoints.first
+    else {
+      return nil
+    }
+    let name = connection.access.context ?? first.host
+    var trust = ClusterContext.Trust.system
+    if let file = connection.access.authorityFile {
+      trust = .custom(try TextInput.contents(of: file))
+    } else if first.isSecure {
+      trust = try await ClusterContext.Trust(at: first, fingerprint: fingerprint, confirm: confirm)
+    }
+    return try ClusterContext(name: name, endpoints: endpoints, trust: trust)
+  }
+
+  private func confirm(_ fingerprint: String) throws {
+    guard Terminal.isInteractive else {
+      throw CommandFailure(
+        "the CA's fingerprint is \(fingerprint): compare it with kvctl ca show on a member, and "
+          + "repeat with --fingerprint", status: .usage)
+    }
+    try Terminal.requireConfirmation(
+      "The CA's fingerprint is\n  \(fingerprint)\nDoes it match the output of kvctl ca show "
+        + "on a member?",
+      toType: "yes")
+  }
+}
+
+struct LogoutCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "logout", abstract: "Delete the saved login token for this cluster.",
+    discussion: """
+      The current context stays selected. kvctl context unset returns to this machine's cluster.
+
+      Examples:
+        kvctl logout
+      """)
+
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    try LoginFile.save(
+      nil, for: try connection.access.resolveEndpoints(connection.endpoints, dialer: Dialer()))
+    guard let context = try connection.access.savedContext(explicitEndpoints: connection.endpoints),
+      context.name == ClusterContext.current
+    else { return }
+    Terminal.write(
+      "logged out; the current context is still \(context.name); to deselect it, run kvctl "
+        + "context unset\n",
+      to: .error)
+  }
+}

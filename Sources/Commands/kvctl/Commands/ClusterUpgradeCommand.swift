@@ -1,0 +1,47 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import KeyValueClient
+internal import RaftTypes
+
+struct ClusterUpgradeCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "upgrade", abstract: "Finalize a rolling upgrade by raising the feature level.",
+    discussion: """
+      Run this after every member has been restarted with the new binary. Until you run it, the \
+      cluster behaves like the previous version and can be rolled back. Afterwards, older \
+      binaries cannot join the cluster. If a member is unreachable, the command warns, and on a \
+      terminal asks first.
+
+      Examples:
+        kvctl cluster upgrade
+      """)
+
+  @Flag(help: "Do not ask for confirmation.") var yes = false
+  @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
+
+  func run() async throws {
+    let client = try KeyValueClient(connection.configuration(dialer: Dialer()))
+    try confirm(try await client.status())
+    let level = try await client.upgrade()
+    try Printer.print(
+      output.format == .json
+        ? #"{"level":\#(level.number)}"# : "the cluster is at feature level \(level.number)")
+  }
+
+  /// Warns about unreachable members: the leader knows only their last version, and they may have
+  /// been rolled back since.
+  private func confirm(_ status: ClusterStatus) throws(CommandFailure) {
+    let unreachable = status.nodes.filter { !$0.reachable }
+    guard status.level < .newest, !unreachable.isEmpty else { return }
+    for node in unreachable {
+      Terminal.printError(
+        "warning: node \(node.id.number) is unreachable. If it returns with an older binary, it "
+          + "cannot rejoin until that is upgraded")
+    }
+    guard !yes, Terminal.isInteractive else { return }
+    try Terminal.requireConfirmation(
+      "Raising the feature level cannot be undone.", toType: "upgrade")
+  }
+}

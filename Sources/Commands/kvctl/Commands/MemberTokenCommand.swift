@@ -1,0 +1,52 @@
+internal import ArgumentParser
+internal import Certificates
+internal import ClusterAdmin
+internal import FoundationEssentials
+internal import KeyValueClient
+internal import RaftTypes
+
+struct MemberTokenCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "token", abstract: "Create a join token for a new member of a TLS cluster.",
+    discussion: """
+      Run this as root on a member's machine. Prints the command for the new machine. A token can \
+      be used once and expires after one hour. To replace a dead machine, specify its ID with \
+      --node.
+
+      Examples:
+        kvctl member token
+        kvctl member token --node 2
+      """)
+
+  @OptionGroup var dataDirectory: DataDirectoryOptions
+  @Option(help: "ID of the new node, or of a member that lost its disk. Default: the next ID.")
+  var node: NodeIDArgument?
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    let dialer = Dialer()
+    let own = try LocalNode.withCA(in: dataDirectory.memberDirectory)
+    try dialer.encrypt(asStartingNodeIn: own.data)
+    guard dialer.isEncrypted else {
+      throw CommandFailure(
+        "join tokens require TLS on the client port; enable it with kvctl cluster secure")
+    }
+    let client =
+      try own.client == nil
+      ? connection.client(dialer: dialer)
+      : own.adminClient(within: connection.timeout.duration, dialer: dialer)
+    let members = try await client.members().members
+    guard let address = members.first(where: { $0.id == NodeID(own.id) })?.clientAddress else {
+      throw CommandFailure(
+        """
+        node \(own.id) is not a member of its cluster; run this command on a current member \
+        (see kvctl member ls)
+        """
+      )
+    }
+    let taken = try members.map(\.id.number) + own.certificateDirectory.pendingNodeIDs(at: Date())
+    let number = node?.number ?? (taken.max() ?? 0) + 1
+    let token = try own.certificateDirectory.makeToken(for: number, at: address, Date())
+    try Printer.print((own.isInstalled ? "kvctl setup --join " : "kvnode join ") + token.text)
+  }
+}

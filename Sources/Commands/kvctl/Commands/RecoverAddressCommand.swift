@@ -1,0 +1,44 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+
+/// Updates member addresses offline, when so many have changed that no leader can be elected.
+struct RecoverAddressCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "address", abstract: "Update member addresses offline, when there is no leader.",
+    discussion: """
+      Use this when so many addresses changed that no leader can be elected. No data is changed \
+      or lost.
+
+      On every machine, stop the node and run this command on its data directory. Use the same \
+      --members everywhere. Then set listen.peer and listen.client in node.yaml, and start the \
+      node.
+
+      The first leader commits the new addresses. If the cluster has a leader, use kvctl member \
+      address instead.
+
+      Examples:
+        kvctl recover address /var/lib/quoin/n1 \\
+          --members 1=10.1.0.1:7380/10.1.0.1:7379,2=10.1.0.2:7380/10.1.0.2:7379
+      """)
+
+  @OptionGroup var subject: RecoverCommand.DirectoryArguments
+  @Option(
+    help: ArgumentHelp(
+      "All members, as ID=PEER_ADDRESS/CLIENT_ADDRESS.",
+      valueName: "id=host:port/host:port,…"))
+  var members: String
+
+  func run() throws {
+    let nodes = try OfflineNodeOperations.relocate(subject.directories, to: MemberList(members))
+    var printer = Printer()
+    for (directory, node) in zip(subject.directories, nodes) {
+      try printer.line("\(directory): updated the member addresses of node \(node.id)")
+      try printer.line(
+        """
+        next       set listen.peer to \(node.peer) and listen.client to \(node.client) in \
+        node.yaml, then start the node
+        """)
+    }
+    try printer.flush()
+  }
+}

@@ -1,0 +1,75 @@
+internal import ArgumentParser
+internal import Certificates
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import Glibc
+internal import KeyValueClient
+internal import Synchronization
+
+/// Turns an error into kvctl's exit status and an actionable one-line message on standard error.
+enum ExitHandler {
+  private typealias Status = CommandFailure.Status
+
+  /// Advice to print if the node turns out to require TLS.
+  static let hint = Mutex<String?>(nil)
+
+  /// The saved context whose CA this command trusts, if any.
+  static let context = Mutex<ClusterContext?>(nil)
+
+  /// With a saved context, an untrusted certificate is fixed by saving the context again.
+  static func advice(_ message: String, in context: ClusterContext?) -> String {
+    guard let context, let url = context.urls.first else { return message }
+    return message.replacing(
+      TLSConnector.untrustedAdvice,
+      with: "if the cluster's CA has changed, update the context with kvctl login \(url) "
+        + "--context \(context.name); to use another cluster, run kvctl context unset")
+  }
+
+  private static func printError(_ message: String, cause: ClientError.Cause? = nil) {
+    let hint = cause == .tlsRequired ? hint.withLock(\.self) : nil
+    Terminal.printError(
+      hint.map { "this node requires TLS: \($0)" } ?? advice(message, in: context.withLock(\.self)))
+  }
+
+  static func terminate(_ error: any Error) -> Never {
+    switch error {
+    case let failure as CommandFailure:
+      printError(failure.message, cause: failure.cause)
+      exit(failure.status.rawValue)
+    case let certificateError as CertificateManagementError:
+      Terminal.printError(certificateError.description)
+      exit(Status.failed.rawValue)
+    case let error as ClientError:
+      printError("\(error.code.rawValue): \(error.message)", cause: error.cause)
+      exit(Status(error).rawValue)
+    case let failure as ExchangeError:
+      printError("\(failure); check that the cluster is running (kvctl status)")
+      exit(Status.unavailable.rawValue)
+    case let certificateError as OutputError:
+      // A reader that closes the pipe is not an error.
+      guard certificateError.code != EPIPE else { exit(Status.done.rawValue) }
+      Terminal.printError(
+        "cannot write the output, so it is incomplete: "
+          + String(cString: strerror(certificateError.code)))
+      exit(Status.failed.rawValue)
+    default:
+      terminate(parserError: error)
+    }
+  }
+
+  /// ArgumentParser throws to request help or a completion script, which exit successfully. Its
+  /// other errors are usage errors.
+  private static func terminate(parserError error: any Error) -> Never {
+    if Kvctl.exitCode(for: error) == .success {
+      Terminal.write(Kvctl.fullMessage(for: error) + "\n", to: .output)
+      exit(Status.done.rawValue)
+    }
+    let message = Kvctl.message(for: error)
+    Terminal.printError(
+      message + (".?".contains(message.last ?? " ") ? "" : ".") + " See kvctl --help.")
+    exit(Status.usage.rawValue)
+  }
+}
+
+/// A failed write to standard output, with the errno of write(2).
+struct OutputError: Error { let code: CInt }

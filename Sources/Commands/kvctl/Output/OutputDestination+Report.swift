@@ -1,0 +1,12 @@
+extension OutputDestination {
+  /// Prints lines about the result, to standard error if standard output carries the data.
+  func report(_ lines: [String]) throws(OutputError) {
+    let text = lines.map { $0 + "\n" }.joined()
+    guard
+      let free = [Terminal.Stream.output, .error].first(where: { !isShared(with: $0.rawValue) })
+    else {
+      return
+    }
+    if let code = Terminal.write(text, to: free) { throw OutputError(code: code) }
+  }
+}

@@ -1,0 +1,25 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import DataTransfer
+internal import KeyValueClient
+
+extension RecordSource {
+  init(_ input: consuming TextInput, _ options: RecordParsingOptions = RecordParsingOptions()) {
+    self.init(input, options, monitor: TerminalMonitor())
+  }
+}
+
+extension KeyRangeReverter {
+  init(_ client: KeyValueClient, isDryRun: Bool) {
+    self.init(client, isDryRun: isDryRun, monitor: TerminalMonitor())
+  }
+
+  /// Prints the changes of a dry run.
+  mutating func run(_ range: KeyRange, to before: () async throws -> KeyValue?) async throws {
+    var printer = Printer()
+    try await run(range, to: before) { key, isDeletion in
+      try printer.line("\(isDeletion ? "delete" : "put")\t\(EscapedText.string(key))")
+    }
+    try printer.flush()
+  }
+}

@@ -1,0 +1,159 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import Glibc
+internal import KeyValueClient
+internal import RaftTypes
+
+struct AddressCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "address", abstract: "Manage virtual IPs for your own services.",
+    discussion: """
+      One node at a time holds each service address. If that node or its service fails, the \
+      address fails over to another node. A node only accepts addresses within addresses.networks \
+      in its node.yaml. See docs/guides/ADDRESSES.md for common setups.
+      """,
+    subcommands: [
+      List.self, AddressAddCommand.self, AddressSetCommand.self, Remove.self, Move.self,
+      AddressHistoryCommand.self,
+    ], defaultSubcommand: List.self)
+
+  struct List: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "ls", abstract: "List service addresses, their holders and standby nodes.",
+      discussion: """
+        The FOR column shows how long the current node has held the address. The MAY FAIL column \
+        shows how many more nodes can fail, one at a time, before no node can hold the address.
+
+        Nodes that are not HEALTHY are listed below the table, with the reason. -o json prints \
+        the response of GET /v1/addresses.
+
+        Examples:
+          kvctl address ls
+        """,
+      aliases: ["list"])
+
+    @OptionGroup var width: WidthOption
+    @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+      let (list, document) = try await connection.client(dialer: Dialer())
+        .serviceAddressesDocument()
+      var printer = Printer()
+      switch output.format {
+      case .json: try printer.line(document)
+      case .simple, .table:
+        let now = LogTime(milliseconds: UInt64(time(nil)) * 1000)
+        for line in width.isWide ? list.wideTable.lines : list.lines(at: now) {
+          try printer.line(line)
+        }
+      }
+      try printer.flush()
+    }
+  }
+
+  struct Remove: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "rm", abstract: "Delete a service address and release it from its node.",
+      discussion: """
+        Examples:
+          kvctl address rm 10.0.0.50
+        """)
+
+    @Argument(help: "IP address.") var address: String
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+      let address = try AddressDefinition.address(address)
+      try await connection.client(dialer: Dialer()).removeServiceAddress(
+        address, ifUnknown: .sendAgain)
+    }
+  }
+
+  struct Move: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "move", abstract: "Move a service address to another node.",
+      discussion: """
+        The address moves as soon as the target node is eligible and healthy, and stays there. \
+        Waits up to --timeout for the move.
+
+        Examples:
+          kvctl address move 10.0.0.50 --to 2
+        """)
+
+    @Argument(help: "IP address.") var address: String
+    @Option(help: ArgumentHelp("ID of the target node.", valueName: "id")) var to: NodeIDArgument
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+      let address = try AddressDefinition.address(address)
+      let client = try connection.client(dialer: Dialer())
+      try await client.moveServiceAddress(address, to: NodeID(to.number), ifUnknown: .sendAgain)
+      var found: ServiceAddressList.Address?
+      func hasMoved(_ list: ServiceAddressList) -> Bool {
+        found = list.addresses.first { $0.address == address }
+        return found?.holder?.number == to.number && found?.isMoving == false
+      }
+      guard try await ServiceAddressPoller(client, connection.timeout).until(hasMoved) else {
+        throw CommandFailure(
+          "\(address) is not on node \(to) yet; run `kvctl address ls` to see why. A witness, "
+            + "or a node without addresses.networks, holds no address")
+      }
+      guard found?.hook != nil || found?.definition["unit"] != nil else { return }
+      // Hooks and units start only after the move, and their failure moves the address away again.
+      try await Task.sleep(for: .seconds(1))
+      guard hasMoved(try await client.serviceAddresses()) else {
+        throw CommandFailure(
+          "\(address) moved to node \(to), but did not stay there; see kvctl address ls")
+      }
+    }
+  }
+}
+
+struct AddressHistoryCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "history", abstract: "Show an address's past holders and failover reasons.",
+    discussion: """
+      Timestamps come from the Raft log. GAP is the time in milliseconds for which the address was \
+      unassigned, excluding failure detection.
+
+      Examples:
+        kvctl address history 10.0.0.50
+        kvctl address history web
+      """)
+
+  @Argument(help: "IP address or service name.") var name: String
+  @OptionGroup var width: WidthOption
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    let list = try await connection.client(dialer: Dialer()).serviceAddresses()
+    let found = list.addresses.filter { $0.address == name || $0.name == name }
+    guard !found.isEmpty else {
+      throw CommandFailure(
+        "service address \(name) not found; see kvctl address ls", status: .negative)
+    }
+    try Printer.print(ServiceAddressList.history(of: found, isWide: width.isWide).lines)
+  }
+}
+
+/// Polls the service address list until a condition holds or the timeout expires.
+struct ServiceAddressPoller {
+  private let client: KeyValueClient
+  private let timeout: Duration
+
+  init(_ client: KeyValueClient, _ limit: DurationArgument) {
+    self.client = client
+    timeout = limit.duration
+  }
+
+  func until(_ condition: (ServiceAddressList) -> Bool) async throws -> Bool {
+    let deadline = ContinuousClock.now + timeout
+    while true {
+      if condition(try await client.serviceAddresses()) { return true }
+      guard ContinuousClock.now < deadline else { return false }
+      try await Task.sleep(for: .milliseconds(50))
+    }
+  }
+}

@@ -1,0 +1,101 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import KeyValueClient
+
+struct NodeCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "node", abstract: "Drain a node for maintenance, or undrain it.",
+    subcommands: [Drain.self, Undrain.self])
+
+  struct Drain: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Move leadership and service addresses off a node.",
+      discussion: """
+        The node keeps its vote and its data. Waits until its addresses have moved, and exits with \
+        1 if it still holds one after --timeout. The node stays drained across restarts, until \
+        kvctl node undrain.
+
+        Examples:
+          kvctl node drain 2
+        """)
+
+    @Argument(help: "Node ID.") var id: NodeIDArgument
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+      let client = try connection.client(dialer: Dialer())
+      let members = try await client.members().members
+      guard members.contains(where: { $0.id.number == id.number }) else {
+        throw CommandFailure("node \(id) is not a member: see kvctl member ls", status: .negative)
+      }
+      try await client.drainMember(NodeID(id.number), ifUnknown: .sendAgain)
+      let isEmpty = try await ServiceAddressPoller(client, connection.timeout).until { list in
+        !list.addresses.contains { $0.holder?.number == id.number }
+      }
+      guard isEmpty else {
+        throw CommandFailure(
+          "node \(id) is drained, but still holds an address that no other node can take: see "
+            + "kvctl address ls")
+      }
+    }
+  }
+
+  struct Undrain: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Let a drained node become leader and hold service addresses again.",
+      discussion: """
+        Examples:
+          kvctl node undrain 2
+        """)
+
+    @Argument(help: "Node ID.") var id: NodeIDArgument
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+      try await connection.client(dialer: Dialer()).undrainMember(
+        NodeID(id.number), ifUnknown: .sendAgain)
+    }
+  }
+}
+
+struct EndpointsCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "endpoints", abstract: "List the live addresses of a service.",
+    discussion: """
+      Prints one address per line, for scripts, DNS or a load balancer. With --watch, prints all \
+      addresses on one line, and a new line whenever they change.
+
+      Examples:
+        kvctl endpoints web
+        kvctl endpoints web --watch
+      """)
+
+  @Argument(help: "Service name.") var name: String
+  @Flag(help: "Keep running and print the addresses after each change.") var watch = false
+  @OptionGroup var connection: ConnectionOptions
+
+  func run() async throws {
+    let client = try connection.client(dialer: Dialer())
+    var printer = Printer()
+    guard watch else {
+      for address in try await addresses(client) { try printer.line(address) }
+      return try printer.flush()
+    }
+    var lastPrinted: [String]?
+    while true {
+      // Ignore errors, such as during an election: the last printed list remains the best
+      // available.
+      if let found = try? await addresses(client), found != lastPrinted {
+        lastPrinted = found
+        try printer.line(found.joined(separator: " "))
+        try printer.flush()
+      }
+      try await Task.sleep(for: .milliseconds(250))
+    }
+  }
+
+  private func addresses(_ client: KeyValueClient) async throws -> [String] {
+    let list = try await client.serviceAddresses()
+    return list.addresses.filter { $0.name == name && list.isServing($0) }.map(\.address)
+  }
+}

@@ -1,0 +1,94 @@
+internal import ClientProtocol
+internal import KeyValueClient
+internal import LineOutput
+internal import RaftTypes
+
+extension ServiceAddressList {
+  /// The output of `kvctl address ls`: a table, then a line for each node that cannot hold one of
+  /// the addresses or reports a note about it.
+  func lines(at now: LogTime) -> [String] {
+    var table = Table([
+      ("ADDRESS", .left), ("NAME", .left), ("POLICY", .left), ("HOLDER", .right), ("FOR", .right),
+      ("MAY FAIL", .right), ("HEALTHY", .left),
+    ])
+    var notes: [String] = []
+    for address in addresses {
+      var healthy: [String] = []
+      for node in nodes {
+        let state = Self.state(of: node, for: address)
+        if state.hasPrefix("healthy") { healthy.append("\(node.id.number)") }
+        if state != "healthy" {
+          notes.append("\(address.address) on node \(node.id.number): \(state)")
+        }
+      }
+      table.add(
+        Self.firstCells(of: address) + [
+          address.since.map { Self.age(from: $0, to: now) } ?? "-", "\(address.toleratedFailures)",
+          healthy.isEmpty ? "none" : healthy.joined(separator: ","),
+        ])
+    }
+    return table.lines + (notes.isEmpty ? [] : [""] + notes.map { ControlCharacters.escape($0) })
+  }
+
+  /// The output of `kvctl address ls --wide`: one line for each address.
+  var wideTable: Table {
+    var table = Table([
+      ("ADDRESS", .left), ("NAME", .left), ("POLICY", .left), ("HOLDER", .right), ("SINCE", .left),
+      ("MAY FAIL", .right), ("NODES", .left),
+    ])
+    for address in addresses {
+      let health = nodes.map { "\($0.id.number) \(Self.state(of: $0, for: address))" }
+      table.add(
+        Self.firstCells(of: address) + [
+          address.since?.utc ?? "", "\(address.toleratedFailures)", health.joined(separator: ", "),
+        ])
+    }
+    return table
+  }
+
+  private static func firstCells(of address: Address) -> [String] {
+    let holder = address.holder.map { "\($0.number)" } ?? "nobody"
+    return [
+      address.address, address.name, address.policy?.rawValue ?? "unknown",
+      holder + (address.isMoving ? ", moving" : ""),
+    ]
+  }
+
+  private static func state(of node: Node, for address: Address) -> String {
+    let health = node.health.first { $0.address == address.address }
+    let note = health.map { $0.remark.isEmpty ? "" : " (\($0.remark))" } ?? ""
+    return (node.isDrained ? "drained" : health?.state?.rawValue ?? "not reported yet") + note
+  }
+
+  /// The output of `kvctl address history`.
+  static func history(of addresses: [Address], isWide: Bool = false) -> Table {
+    var table = Table([
+      ("ADDRESS", .left), ("NODE", .right), ("FROM", .left), ("UNTIL", .left), ("FOR", .right),
+      ("GAP", .right),
+      ("WHY", .left),
+    ])
+    for address in addresses {
+      var last: LogTime?
+      func add(_ node: NodeID, from: LogTime, until: LogTime?, _ reason: AssignmentReason?) {
+        let gap = last.map { "\(from.milliseconds - min($0, from).milliseconds)" }
+        table.add([
+          address.address, "\(node.number)", from.utc, until?.utc ?? "now",
+          until.map { age(from: from, to: $0) } ?? "current", gap ?? "", reason?.rawValue ?? "",
+        ])
+        last = until
+      }
+      for past in address.history {
+        add(past.node, from: past.from, until: past.until, past.reason)
+      }
+      if let holder = address.holder, let since = address.since {
+        add(holder, from: since, until: nil, address.reason)
+      }
+    }
+    return table.omitting([isWide ? "FOR" : "UNTIL"])
+  }
+
+  /// The two times may come from different clocks.
+  private static func age(from start: LogTime, to end: LogTime) -> String {
+    NumberFormat.age(milliseconds: end.milliseconds - min(start, end).milliseconds)
+  }
+}

@@ -1,0 +1,136 @@
+internal import ArgumentParser
+internal import ClusterAdmin
+internal import ClusterBootstrap
+internal import KeyValueClient
+internal import KeyValueStore
+internal import RaftTypes
+internal import WriteAheadLog
+
+struct SnapshotRestoreCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "restore", abstract: "Create a cluster's data directories from a snapshot.",
+    discussion: """
+      Without --node, creates DIR/n1, DIR/n2, … for all members. Start them with kvctl cluster \
+      up, or copy them to their machines.
+
+      With --node, creates DIR for that member only, and prints the command for each other \
+      member. All members must be restored from the same snapshot file.
+
+      By default, the restored cluster keeps the original cluster ID but gets a higher recovery \
+      epoch (generation number). It therefore rejects nodes that still have the old data. Target \
+      directories must be empty or not exist.
+
+      Examples:
+        kvctl snapshot restore backup.snap --data restored \\
+          --members 1=127.0.0.1:7491/127.0.0.1:7481 --new-cluster
+        kvctl snapshot restore backup.snap --data /var/lib/quoin/n1 --node 1 \\
+          --members 1=10.0.0.1:7380/10.0.0.1:7379,2=10.0.0.2:7380/10.0.0.2:7379
+      """)
+
+  @Argument(help: "Snapshot file, from snapshot save or a node's snapshots/ directory.")
+  var file: String
+  @Option(help: "Directory to create.")
+  var data: String
+  @Option(
+    help: ArgumentHelp(
+      "All members, as ID=PEER_ADDRESS/CLIENT_ADDRESS.",
+      valueName: "id=host:port/host:port,…"))
+  var members: String
+  @Option(help: ArgumentHelp("Create only this node's data directory.", valueName: "id"))
+  var node: NodeIDArgument?
+  @Option(
+    help: ArgumentHelp(
+      """
+      With --node: the ID that this command printed when it restored the first member. Valid \
+      for one day.
+      """, valueName: "id"))
+  var restoreId: String?
+  @Option(
+    help: """
+      Recovery epoch of the restored cluster: a number that rises with each recovery or restore, \
+      to keep out nodes with older data. Default: the snapshot's plus one.
+      """)
+  var epoch: UInt64?
+  @Flag(help: "Create a separate cluster that can run alongside the original.")
+  var newCluster = false
+  @Option(
+    help: ArgumentHelp(
+      """
+      Without --node: loopback address and port that the leader serves as a virtual IP \
+      (VIP), or none. Default: none.
+      """,
+      valueName: "host:port"))
+  var vip: String?
+
+  func validate() throws {
+    guard epoch == nil || !newCluster else {
+      throw ValidationError("--epoch and --new-cluster are mutually exclusive.")
+    }
+    guard restoreId == nil || node != nil else {
+      throw ValidationError("--restore-id needs --node.")
+    }
+    guard vip == nil || node == nil else {
+      throw ValidationError("--vip is for a cluster on one machine, without --node.")
+    }
+    guard vip.map({ $0 == "none" || Endpoint($0) != nil }) ?? true else {
+      throw ValidationError("--vip must be host:port, or none.")
+    }
+  }
+
+  func run() async throws {
+    let source = try SnapshotSource(file, monitor: TerminalMonitor())
+    let list = try MemberList(members)
+    let id = try RestoreID.validOrNew(restoreId)
+    let plan = try RestorePlan(
+      source.descriptor, list, id, as: newCluster ? .new : .later(epoch: epoch))
+    let restorer = try SnapshotRestorer(source, plan, id)
+    var printer = Printer()
+    if let node = node?.number {
+      try restorer.make(data, node: node)
+      try printer.line(
+        "restored data directory \(data) for node \(node) (cluster \(plan.descriptor.cluster))")
+      let others = list.members.map(\.id).filter { $0 != node }
+      if restoreId == nil, let other = others.first {
+        try printer.line(
+          "next       on the machines of nodes "
+            + "\(others.map(String.init).joined(separator: ", ")), run this once each, within a "
+            + "day:")
+        try printer.line("           \(command(for: other, id, list))")
+      }
+    } else {
+      try restorer.makeAll(in: data, list, virtualAddress: vip.flatMap { Endpoint($0) })
+      let nodes = list.members.map { "n\($0.id)" }.joined(separator: ", ")
+      try printer.line(
+        "restored data directories \(nodes) in \(data) (cluster \(plan.descriptor.cluster))")
+      try printer.line(
+        "next       run kvctl cluster up --data \(data), or copy each directory to its machine")
+    }
+    try printer.line(
+      "revision   new writes continue after revision \(restorer.state.revision.number)")
+    try printer.flush()
+    // Warn only on the first member's restore. On later ones, that member may already be running.
+    if restoreId == nil {
+      if !newCluster { try await warnOfRunningMembers(of: source.descriptor, dialer: Dialer()) }
+      if let warning = BackedUpState.offSiteWarning(directory: nil, command: nil) {
+        Terminal.printError(warning)
+      }
+    }
+    guard restorer.state.asksWhoCalls else { return }
+    let parent = node == nil ? data : try Paths.absolute(data + "/..")
+    Terminal.printError(
+      "authentication is enabled as before, but TLS is not: once the cluster runs, enable it with "
+        + "kvctl cluster secure --data \(parent)")
+  }
+
+  /// Only a warning, because this command starts no node and replaces no data.
+  private func warnOfRunningMembers(of snapshot: SnapshotDescriptor, dialer: Dialer) async throws {
+    try await MemberLivenessSurvey(probing: snapshot.membership, dialer: dialer).requireStopped(
+      in: { $0.number == snapshot.cluster.number }, advice: nil, monitor: TerminalMonitor())
+  }
+
+  private func command(for other: UInt64, _ id: RestoreID, _ list: MemberList) -> String {
+    let identityOption = newCluster ? " --new-cluster" : epoch.map { " --epoch \($0)" } ?? ""
+    return "kvctl snapshot restore \(file) --data DIR --node \(other) --members \(list.text) "
+      + "--restore-id \(id.text)\(identityOption)"
+  }
+}

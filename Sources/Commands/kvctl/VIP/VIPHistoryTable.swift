@@ -1,0 +1,82 @@
+internal import ClientProtocol
+internal import RaftTypes
+
+/// The successive holders of the virtual IP, and how each assignment ended.
+struct VIPHistoryTable {
+  /// One node's claim of the VIP.
+  struct Row: Equatable {
+    enum EndReason: Equatable {
+      case stillHeld
+      /// The holder released the VIP before the next claim.
+      case released
+      /// No release was recorded: the process or host failed, or was partitioned.
+      case holderLost
+      /// The claim was followed by another one before the address was taken.
+      case neverHeld
+    }
+
+    let term: Term
+    let node: NodeID
+    let since: LogTime
+    /// The time of the release, or else of the next claim. Nil while the VIP is still held.
+    let until: LogTime?
+    let endReason: EndReason
+    /// Milliseconds from the previous holder's end, as recorded in the log, until this node
+    /// acquired the VIP.
+    let gap: UInt64?
+  }
+
+  let rows: [Row]
+
+  /// - Parameter claims: ascending by term, as the log has them.
+  init(_ claims: [VIPClaimHistory.Entry]) {
+    var rows: [Row] = []
+    for (index, claim) in claims.enumerated() {
+      let next = index + 1 < claims.count ? claims[index + 1] : nil
+      let endReason: Row.EndReason
+      switch (claim.heldAt, claim.releasedAt, next) {
+      case (nil, nil, .some): endReason = .neverHeld
+      case (_, .some, _): endReason = .released
+      case (.some, nil, .some): endReason = .holderLost
+      case (_, nil, nil): endReason = .stillHeld
+      }
+      // The successor's clock may lag, so clamp the gap at zero.
+      let gap = rows.last { $0.endReason != .neverHeld }?.until.flatMap { end in
+        claim.heldAt.map { $0 > end ? $0.milliseconds - end.milliseconds : 0 }
+      }
+      rows.append(
+        Row(
+          term: claim.term, node: claim.claim.node, since: claim.heldAt ?? claim.claimedAt,
+          until: claim.releasedAt ?? next?.claimedAt, endReason: endReason, gap: gap))
+    }
+    self.rows = rows
+  }
+
+  /// The formatted table, newest row last.
+  var lines: [String] {
+    var table = Table([
+      ("TERM", .right), ("NODE", .left), ("SINCE", .left), ("FOR", .right), ("GAP", .right),
+      ("ENDED", .left),
+    ])
+    for row in rows {
+      let length = row.until.map { $0 > row.since ? $0.milliseconds - row.since.milliseconds : 0 }
+      table.add([
+        "\(row.term.number)", "\(row.node)", row.since.utc,
+        length.map { NumberFormat.seconds(Double($0) / 1000) } ?? "-",
+        row.gap.map { "\($0) ms" } ?? "-", row.endReason.label,
+      ])
+    }
+    return table.lines
+  }
+}
+
+extension VIPHistoryTable.Row.EndReason {
+  fileprivate var label: String {
+    switch self {
+    case .stillHeld: "still held"
+    case .released: "released"
+    case .holderLost: "holder lost"
+    case .neverHeld: "never acquired"
+    }
+  }
+}

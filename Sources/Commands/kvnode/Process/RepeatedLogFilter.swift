@@ -1,0 +1,31 @@
+/// Limits how often one message is logged, so that a failure that recurs cannot fill the disk or
+/// bury other messages.
+struct RepeatedLogFilter {
+  private struct Entry {
+    let since: ContinuousClock.Instant
+    var count = 1
+  }
+
+  private static let window = Duration.seconds(60)
+  private static let perWindow = 10
+  /// Messages beyond this many different ones in a window are not limited.
+  private static let capacity = 1000
+
+  private var entries: [String: Entry] = [:]
+
+  /// - Returns: nil if the message is to be dropped; otherwise how many copies of it were dropped
+  ///   since the last one that was logged.
+  mutating func admit(_ message: String, at now: ContinuousClock.Instant) -> Int? {
+    if var entry = entries[message], now - entry.since < Self.window {
+      entry.count += 1
+      entries[message] = entry
+      return entry.count <= Self.perWindow ? 0 : nil
+    }
+    let previous = entries.removeValue(forKey: message)
+    if entries.count >= Self.capacity {
+      entries = entries.filter { now - $0.value.since < Self.window }
+    }
+    if entries.count < Self.capacity { entries[message] = Entry(since: now) }
+    return max(0, (previous?.count ?? 0) - Self.perWindow)
+  }
+}

@@ -1,0 +1,94 @@
+internal import Determinism
+package import RaftTypes
+
+extension Handshake {
+  /// Returns the acceptor's response to `hello`.
+  ///
+  /// An unknown node or disk is rejected only if `view` is at least as recent as the dialer's
+  /// membership. A lagging member must accept a leader that it does not know yet, or it could never
+  /// catch up (§6). A replaced disk that has not been readmitted has no newer membership, so it is
+  /// rejected (pitfall 3).
+  ///
+  /// - Parameter connectedPeer: The peer currently connected at the dialer's configured address. A
+  ///   second process with the same disk incarnation runs on a copy, such as a cloned machine.
+  package static func validate(
+    _ hello: Hello, against view: LocalView, existing connectedPeer: Identity? = nil
+  ) -> Response {
+    let level = min(view.levels.upperBound, hello.levels.upperBound)
+    guard view.levels.contains(level), hello.levels.contains(level) else {
+      return .refused(.unknownLevel(view.levels))
+    }
+    if let rejection = clusterMismatch(hello.identity.cluster, view.identity.cluster) {
+      return .refused(rejection)
+    }
+    guard hello.expects == view.identity.node else {
+      return .refused(.wrongNode(view.identity.node))
+    }
+    guard hello.identity.node != view.identity.node else {
+      return .refused(.duplicateNode(view.identity.node))
+    }
+    let trusted = view.members[hello.identity.node]
+    let isAhead = hello.configuration > view.configuration
+    guard trusted == hello.identity.incarnation || view.identity.cluster == nil || isAhead else {
+      return .refused(
+        trusted.map { .replacedDisk($0) } ?? .unknownMember(hello.identity.node))
+    }
+    if let connectedPeer, connectedPeer.isDuplicated(by: hello.identity) {
+      return .refused(.duplicateNode(hello.identity.node))
+    }
+    return .welcome(level, view.identity)
+  }
+
+  /// Checks on the dialer's side that the responder is node `expected` with disk `trusted`. Returns
+  /// nil on success.
+  package static func validate(
+    _ level: FeatureLevel, _ responder: Identity, expecting expected: NodeID,
+    on trusted: DiskIncarnation,
+    against view: LocalView
+  ) -> Rejection? {
+    guard view.levels.contains(level) else { return .unknownLevel(view.levels) }
+    if let rejection = clusterMismatch(responder.cluster, view.identity.cluster) {
+      return rejection
+    }
+    guard responder.node == expected else { return .wrongNode(responder.node) }
+    return trusted == responder.incarnation ? nil : .replacedDisk(trusted)
+  }
+
+  // A node that has no cluster ID yet is compatible with any cluster.
+  private static func clusterMismatch(_ theirs: ClusterID?, _ ours: ClusterID?) -> Rejection? {
+    guard let theirs, let ours, theirs != ours else { return nil }
+    return theirs.number == ours.number ? .otherEpoch(ours) : .otherCluster(ours)
+  }
+}
+
+extension Handshake.Identity {
+  /// Whether `other` is a different process with the same node ID and disk incarnation.
+  package func isDuplicated(by other: Handshake.Identity) -> Bool {
+    node == other.node && incarnation == other.incarnation && process != other.process
+  }
+}
+
+extension Handshake.Rejection: CustomStringConvertible {
+  /// The cause and the remedy, worded for the rejected node's log.
+  package var description: String {
+    switch self {
+    case .otherCluster(let cluster):
+      "it belongs to another cluster (\(cluster)): check the peer addresses"
+    case .otherEpoch(let cluster):
+      "it belongs to recovery epoch \(cluster.epoch) of this cluster (epoch ID "
+        + "\(cluster.epochID)); rejoin each node of the abandoned recovery epoch with kvctl "
+        + "setup --join TOKEN --reset"
+    case .wrongNode(let node): "node \(node) listens at that address: check the peer addresses"
+    case .duplicateNode(let node):
+      "two processes use node ID \(node); stop the one on the copied disk or cloned machine, "
+        + "and give it its own ID and an empty data directory"
+    case .unknownLevel(let levels):
+      "the cluster is at feature \(levels.lowerBound), which one of the two binaries "
+        + "does not support: upgrade the older node"
+    case .unknownMember(let node): "\(node) is not a member: it was removed or never added"
+    case .replacedDisk(let disk):
+      "the cluster expects disk ID \(disk) for this node ID; waiting for the leader to admit "
+        + "the new disk"
+    }
+  }
+}

@@ -1,0 +1,88 @@
+internal import RaftTypes
+
+/// Tracks how much of the log is on disk. Writes complete in order, so one completion covers all
+/// earlier writes. Entries replaced by a later write no longer count toward writes still in flight
+/// (pitfall 13).
+struct DurabilityTracker: Hashable, Sendable {
+  private struct PendingWrite: Hashable, Sendable {
+    let sequence: UInt64
+    /// Where an append ended; nil for other changes, which the sequence identifies.
+    let position: LogPosition?
+    /// The last stored index once this write completes.
+    var end: LogIndex
+    /// The corrupt slots that this write repairs.
+    var filled: [LogIndex]
+  }
+
+  /// All slots up to this index are on disk, though some bodies may be corrupt.
+  private(set) var stored: LogIndex
+  // Oldest first.
+  private var pendingWrites: [PendingWrite] = []
+  private var nextSequence: UInt64 = 1
+
+  init(stored: LogIndex) { self.stored = stored }
+
+  var isWriting: Bool { !pendingWrites.isEmpty }
+
+  /// The first slot with a repair write in flight.
+  var firstFilling: LogIndex? {
+    pendingWrites.reduce(nil) { first, write in
+      guard let filling = write.filled.first else { return first }
+      return min(first ?? filling, filling)
+    }
+  }
+
+  /// Assigns the change a sequence number and tracks it until storage completes it.
+  mutating func begin(_ change: LogWrite.Change) -> LogWrite {
+    let write = LogWrite(sequence: nextSequence, change: change)
+    nextSequence += 1
+    switch change {
+    case .append(let entries):
+      guard let last = entries.last?.position else { return write }
+      pendingWrites.append(
+        PendingWrite(sequence: write.sequence, position: last, end: last.index, filled: []))
+    case .fill(let entries):
+      pendingWrites.append(
+        PendingWrite(
+          sequence: write.sequence, position: nil, end: stored, filled: entries.map(\.index)))
+    case .reset(let snapshot):
+      // The snapshot itself is durable, so the log is stored up to it even before the reset is.
+      stored = snapshot.position.index
+      pendingWrites = [
+        PendingWrite(sequence: write.sequence, position: nil, end: stored, filled: [])
+      ]
+    }
+    return write
+  }
+
+  /// Handles a storage completion. Ignores one whose position differs from that of the append.
+  mutating func complete(_ completion: LogCompletion) {
+    var done = 0
+    while done < pendingWrites.count, pendingWrites[done].sequence <= completion.sequence {
+      let write = pendingWrites[done]
+      if write.sequence == completion.sequence, let position = write.position,
+        position != completion.position
+      {
+        return
+      }
+      done += 1
+    }
+    for write in pendingWrites[..<done] { stored = max(stored, write.end) }
+    pendingWrites.removeFirst(done)
+  }
+
+  /// Discounts stored and in-flight entries from `index` on, because they are being replaced.
+  mutating func invalidate(from index: LogIndex) {
+    stored = min(stored, index.previous)
+    for offset in pendingWrites.indices {
+      pendingWrites[offset].end = min(pendingWrites[offset].end, index.previous)
+      pendingWrites[offset].filled.removeAll { $0 >= index }
+    }
+  }
+
+  /// The slots up to `index` are covered by a durable snapshot.
+  mutating func compact(through index: LogIndex) {
+    stored = max(stored, index)
+    for offset in pendingWrites.indices { pendingWrites[offset].filled.removeAll { $0 <= index } }
+  }
+}

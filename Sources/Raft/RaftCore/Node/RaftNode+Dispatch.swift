@@ -1,0 +1,131 @@
+internal import Determinism
+internal import RaftTypes
+
+// Applies the term rules of §5.1 in one place, so that handlers see only messages of the current
+// term.
+extension RaftNode {
+  mutating func receive(_ envelope: Envelope) {
+    guard envelope.to == id, envelope.from != id else { return }
+    requestRepairFromSender(envelope)
+    switch envelope.message {
+    case .preVoteRequest(let request):
+      // A pre-vote never changes the receiver's term (§9.6).
+      handlePreVote(request, from: envelope.from)
+      return
+    case .preVoteReply(let reply) where envelope.term < term:
+      // A voter in an older term may still grant a pre-vote. It adopts the new term with the real
+      // vote.
+      countPreVote(reply, from: envelope.from)
+      return
+    case .voteRequest(let request) where envelope.term > term && shouldIgnore(to: request):
+      // Ignore the term too: a removed or partitioned server must not disrupt a working leader
+      // (§4.2.3).
+      return
+    case .repairRequest(let request):
+      // Repair does not depend on the term, because a position always identifies the same entry.
+      handle(request, from: envelope.from, in: envelope.term)
+      return
+    case .repairReply(let reply):
+      handle(reply, from: envelope.from, in: envelope.term)
+      return
+    case .voteRequest, .preVoteReply, .voteReply, .append, .appendReply, .heartbeat,
+      .heartbeatReply, .snapshotChunk, .snapshotReply, .timeoutNow, .readIndexRequest,
+      .readIndexReply:
+      break
+    }
+    if envelope.term > term { becomeFollower(nil, in: envelope.term) }
+    if envelope.term < term {
+      rejectStale(envelope)
+    } else {
+      handle(envelope.message, from: envelope.from)
+    }
+  }
+
+  /// A node whose membership entries are corrupt has no peer list, so it requests repair from any
+  /// peer that sends it a request.
+  private mutating func requestRepairFromSender(_ envelope: Envelope) {
+    guard membership == nil, !log.faulty.isEmpty else { return }
+    switch envelope.message {
+    case .preVoteRequest, .voteRequest, .repairRequest: requestRepair(from: envelope.from)
+    case .preVoteReply, .voteReply, .append, .appendReply, .heartbeat, .heartbeatReply,
+      .snapshotChunk, .snapshotReply, .timeoutNow, .readIndexRequest, .readIndexReply,
+      .repairReply:
+      break
+    }
+  }
+
+  private mutating func handle(_ message: Message, from sender: NodeID) {
+    switch message {
+    case .preVoteRequest, .repairRequest, .repairReply: break
+    case .preVoteReply(let reply): countPreVote(reply, from: sender)
+    case .voteRequest(let request): handleVote(request, from: sender)
+    case .voteReply(let reply): countVote(reply, from: sender)
+    case .append(let append):
+      recordLeaderContact(sender)
+      accept(append, from: sender)
+    case .appendReply(let reply): handle(reply, from: sender)
+    case .heartbeat(let heartbeat):
+      recordLeaderContact(sender)
+      handle(heartbeat, from: sender)
+    case .heartbeatReply(let reply): handle(reply, from: sender)
+    case .snapshotChunk(let chunk):
+      recordLeaderContact(sender)
+      accept(chunk, from: sender)
+    case .snapshotReply(let reply): handle(reply, from: sender)
+    case .timeoutNow(let timeoutNow): handleTimeoutNow(timeoutNow, from: sender)
+    case .readIndexRequest(let request): handle(request, from: sender)
+    case .readIndexReply(let reply): handle(reply)
+    }
+  }
+
+  /// Tells a sender of an older term that its term is over, so that a leader which the others have
+  /// left steps down, and a node that fell behind catches up (pitfall 41).
+  private mutating func rejectStale(_ envelope: Envelope) {
+    switch envelope.message {
+    case .append(let append):
+      send(
+        .appendReply(.rejected(previous: append.previous, hint: log.base)), to: envelope.from)
+    case .heartbeat:
+      // Do not echo the round: the sender may now lead the current term, in which round numbers
+      // restart at one (pitfall 17).
+      send(
+        .heartbeatReply(HeartbeatReply(round: 0, mark: nil, applied: .zero)), to: envelope.from)
+    case .snapshotChunk(let chunk):
+      send(
+        .snapshotReply(SnapshotReply(position: chunk.snapshot.position, received: 0)),
+        to: envelope.from)
+    case .voteRequest(let request):
+      send(.voteReply(reply(to: request, granted: false)), to: envelope.from)
+    case .readIndexRequest(let request):
+      send(.readIndexReply(ReadIndexReply(ticket: request.ticket, index: nil)), to: envelope.from)
+    case .preVoteRequest, .preVoteReply, .voteReply, .appendReply, .heartbeatReply,
+      .snapshotReply, .timeoutNow, .readIndexReply, .repairRequest, .repairReply:
+      break
+    }
+  }
+
+  /// A message that only a leader of this term sends has come from `sender`.
+  private mutating func recordLeaderContact(_ sender: NodeID) {
+    switch role {
+    case .leader: preconditionFailure("RaftNode \(id): \(sender) also leads \(term)")
+    case .preCandidate, .candidate: becomeFollower(sender, in: term)
+    case .follower(let follower):
+      precondition(
+        follower.leader == nil || follower.leader == sender,
+        "RaftNode \(id): both \(follower.leader ?? sender) and \(sender) lead \(term)")
+      if follower.leader == nil { becomeFollower(sender, in: term) }
+    }
+    leaderContact = now
+    let deadline = nextElectionDeadline()
+    role.follower?.deadline = deadline
+    role.follower?.lostLeaderConnection = false
+  }
+
+  /// Becomes or remains a follower. A leader first rejects its pending requests.
+  mutating func becomeFollower(_ leader: NodeID?, in newTerm: Term) {
+    if case .leader = role { stepDown() }
+    rejectForwardedReads()
+    if newTerm > term { setHardState(newTerm, vote: nil) }
+    role = .follower(Follower(leader: leader, deadline: nextElectionDeadline()))
+  }
+}

@@ -1,0 +1,72 @@
+public import RaftTypes
+
+/// The Raft state read from disk at startup.
+public struct RecoveredRaftState: Hashable, Sendable {
+  public var ballot: HardState
+  public var incarnation: DiskIncarnation
+  public var snapshot: SnapshotDescriptor?
+  /// The position just before the first slot.
+  public var base: LogPosition
+  public var slots: [LogSlot]
+  /// False if the snapshot preceding the log is corrupt, so the state could not be loaded.
+  /// `snapshot` is then nil or only a descriptor.
+  public var stateIsSound: Bool
+  /// The commit index, if the node recorded it together with this log. Entries up to here are
+  /// applied without waiting for a leader.
+  public var commit: LogIndex?
+
+  public init(
+    ballot: HardState, incarnation: DiskIncarnation, snapshot: SnapshotDescriptor?,
+    base: LogPosition, slots: [LogSlot], stateIsSound: Bool = true
+  ) {
+    self.ballot = ballot
+    self.incarnation = incarnation
+    self.snapshot = snapshot
+    self.base = base
+    self.slots = slots
+    self.stateIsSound = stateIsSound
+  }
+}
+
+extension RecoveredRaftState {
+  /// The term and vote to start with. Log writes do not wait for the hard state, so the log may
+  /// contain a later term. No vote in that term can have been sent (§5.2).
+  var effectiveHardState: HardState {
+    let seen = max(slots.last?.position.term ?? base.term, snapshot?.position.term ?? .zero)
+    guard ballot.term >= seen else { return HardState(term: seen, vote: nil) }
+    return ballot
+  }
+
+  /// The log time of the latest readable entry.
+  var logTime: LogTime {
+    var newest = snapshot?.logTime ?? .zero
+    for case .entry(let entry) in slots.reversed() {
+      newest = max(newest, entry.logTime)
+      break
+    }
+    return newest
+  }
+}
+
+extension RaftNode {
+  /// Makes snapshot, hard state and log consistent after a crash between related writes. The
+  /// necessary writes become effects of the first step.
+  mutating func reconcile() {
+    if ballot != durableHardState { effects.ballot = ballot }
+    guard let snapshot else { return }
+    let index = snapshot.position.index
+    precondition(
+      log.base.index <= index,
+      "RaftNode \(id): the log starts behind \(log.base), its newest snapshot ends at \(index)")
+    if !log.holds(snapshot.position) {
+      // The log ends before the snapshot or differs from it, and the snapshot has only committed
+      // entries.
+      configurations.reset(to: snapshot, keepingTail: false)
+      effects.logWrites.append(log.reset(to: snapshot))
+    } else if let faulty = log.faulty.first, faulty <= index {
+      // Corrupt slots that the snapshot covers need no repair.
+      log.compact(through: index)
+      effects.compactThrough = index
+    }
+  }
+}

@@ -1,0 +1,111 @@
+internal import Determinism
+internal import RaftTypes
+
+// The follower's side of log replication (§5.3).
+extension RaftNode {
+  mutating func accept(_ append: Append, from leader: NodeID) {
+    noteCommitted(append.commit)
+    guard let (previous, entries) = beyondBase(append) else {
+      // The whole append lies in the compacted, committed prefix, so there is nothing to compare or
+      // truncate (pitfall 8).
+      verify(upTo: log.base.index)
+      acknowledge(upTo: log.base.index, to: leader)
+      return
+    }
+    guard log.holds(previous) else {
+      send(.appendReply(.rejected(previous: append.previous, hint: hint(previous))), to: leader)
+      return
+    }
+    merge(entries)
+    verify(upTo: append.last.index)
+    advanceCommit(to: min(append.commit, append.last.index))
+    acknowledge(upTo: append.last.index, to: leader)
+  }
+
+  /// Acknowledges newly durable entries, unless another leader has overwritten them in the meantime
+  /// (pitfall 13).
+  mutating func logBecameDurable(_ completion: LogCompletion) {
+    log.completed(completion)
+    switch role {
+    case .leader: advanceCommitByCounting()
+    case .preCandidate, .candidate: break
+    case .follower(let follower):
+      guard follower.ackPending, let leader = follower.leader else { return }
+      sendAcknowledgement(to: leader)
+    }
+  }
+
+  var verified: LogIndex { role.follower?.verified ?? .zero }
+
+  /// The log equals the leader's up to `index`.
+  mutating func verify(upTo index: LogIndex) {
+    let reached = max(verified, index)
+    role.follower?.verified = reached
+  }
+
+  /// The part of an append that follows the compacted prefix, or nil if there is none.
+  private func beyondBase(_ append: Append) -> (LogPosition, ArraySlice<Entry>)? {
+    guard append.previous.index < log.base.index else {
+      return (append.previous, append.entries[...])
+    }
+    guard append.last.index > log.base.index else { return nil }
+    let skipped = log.base.index.distance(from: append.previous.index)
+    precondition(
+      append.entries[skipped - 1].position == log.base,
+      "RaftNode \(id): leader of \(term) contradicts the committed \(log.base)")
+    return (log.base, append.entries.dropFirst(skipped))
+  }
+
+  /// Keeps entries that are already there, fills damaged slots, and removes entries only where the
+  /// terms differ (pitfall 6).
+  private mutating func merge(_ entries: ArraySlice<Entry>) {
+    var fresh = entries
+    var repaired: [Entry] = []
+    while let entry = fresh.first, let slot = log.slot(at: entry.index),
+      slot.position == entry.position
+    {
+      if case .faulty = slot { repaired.append(entry) }
+      fresh.removeFirst()
+    }
+    if !repaired.isEmpty {
+      effects.logWrites.append(log.fill(repaired))
+      for entry in repaired {
+        configurations.record(entry)
+        logTime = max(logTime, entry.logTime)
+      }
+    }
+    guard let first = fresh.first else { return }
+    if first.index <= log.last.index {
+      precondition(
+        first.index > commit,
+        "RaftNode \(id): leader of \(term) contradicts committed \(first.index) (commit \(commit))")
+      configurations.truncate(from: first.index)
+      effects.logWrites.append(log.replace(with: Array(fresh)))
+    } else {
+      effects.logWrites.append(log.append(Array(fresh)))
+    }
+    for entry in fresh { configurations.record(entry) }
+    logTime = max(logTime, fresh.last?.logTime ?? logTime)
+  }
+
+  /// The rejection hint: the last position that could match a log containing `previous`.
+  private func hint(_ previous: LogPosition) -> LogPosition {
+    let index = log.lastIndex(atMost: previous.index.previous, term: previous.term)
+    return LogPosition(term: log.term(at: index) ?? log.base.term, index: index)
+  }
+
+  /// Acknowledges the matching, durable part of the log. If a write is in flight, its completion
+  /// sends the acknowledgement instead (pitfall 4). If the disk is idle and `index` is still not
+  /// durable, a slot is corrupt, and the reply shows the leader where.
+  private mutating func acknowledge(upTo index: LogIndex, to leader: NodeID) {
+    role.follower?.ackPending = true
+    if log.durable >= index || !log.isWriting { sendAcknowledgement(to: leader) }
+  }
+
+  mutating func sendAcknowledgement(to leader: NodeID) {
+    let index = min(max(verified, commit), log.durable)
+    guard index >= log.base.index, let term = log.term(at: index) else { return }
+    if log.durable >= verified { role.follower?.ackPending = false }
+    send(.appendReply(.accepted(durable: LogPosition(term: term, index: index))), to: leader)
+  }
+}

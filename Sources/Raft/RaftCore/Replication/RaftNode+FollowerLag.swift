@@ -1,0 +1,58 @@
+internal import Determinism
+public import RaftTypes
+
+// Tracks, on the leader, which voters are up to date and how many failures the cluster can
+// tolerate.
+extension RaftNode {
+  /// The voters that respond, have a valid state, and store everything that was committed an
+  /// election timeout ago. A stalled voter is excluded however small its lag. Empty if this node is
+  /// not the leader.
+  public var votersInStep: [NodeID] {
+    guard case .leader(let leadership) = role, let membership else { return [] }
+    return membership.members.keys.filter { peer in
+      guard membership.isVoter(peer) else { return false }
+      if peer == id { return log.durable >= leadership.lagThreshold.requiredIndex }
+      guard let progress = leadership.progress[peer], let contact = progress.contact else {
+        return false
+      }
+      // A follower may reconnect with a rolled-back disk, so it must acknowledge an append before
+      // it counts.
+      return now < contact + settings.electionMost && !progress.isUnconfirmed
+        && !progress.needsState
+        && progress.match >= leadership.lagThreshold.requiredIndex
+    }
+  }
+
+  /// On a leader: how many more voters may fail before nothing can be committed; elsewhere 0.
+  public var spareVoters: Int {
+    guard let membership else { return 0 }
+    return Quorum.spare(in: membership, votersInStep.contains)
+  }
+
+  /// Called once a heartbeat.
+  mutating func updateLagThreshold() {
+    let (now, commit, interval) = (now, commit, settings.electionLeast)
+    role.leadership?.lagThreshold.advance(commit, at: now, every: interval)
+  }
+}
+
+/// The log index that a follower must have reached to count as up to date.
+struct LagThreshold: Hashable, Sendable {
+  /// The commit index from one to two intervals ago, but at least the term's first entry.
+  private(set) var requiredIndex: LogIndex
+  private var next: LogIndex
+  private var since: Instant
+
+  init(termStart: LogIndex, at now: Instant) {
+    requiredIndex = termStart
+    next = termStart
+    since = now
+  }
+
+  mutating func advance(_ commit: LogIndex, at now: Instant, every interval: TimeSpan) {
+    guard now >= since + interval else { return }
+    requiredIndex = next
+    next = max(next, commit)
+    since = now
+  }
+}

@@ -1,0 +1,132 @@
+internal import Determinism
+internal import RaftTypes
+
+// Entries evicted from memory are read back from the log files on demand, on another thread.
+extension RaftNode {
+  /// Drops the bodies of old entries from memory: applied, durable, and older than the newest
+  /// `Limits.bodyBytes`. The newest applied one stays, because a snapshot of the present state
+  /// needs its log time.
+  mutating func evictEntries() {
+    log.evict(through: handedOut.previous, keep: settings.limits.bodyBytes)
+  }
+
+  mutating func handleLogRead(_ entries: [Entry], of request: LogReadRequest) {
+    switch request.purpose {
+    case .replication(let peer): handleLogRead(entries, of: request, for: peer)
+    case .repair(let peer): sendRepairReply(of: peer, with: entries)
+    case .application: handleReplayRead(entries, of: request)
+    }
+  }
+
+  // MARK: For a follower
+
+  /// Returns entries for a follower from `next`, up to `limit` bytes but at least one. Empty while
+  /// they are being read from disk, or if they are unreadable, in which case `replicateTo` sends a
+  /// snapshot.
+  mutating func entries(for peer: NodeID, from next: LogIndex, limit: Int) -> [Entry] {
+    let held = log.entries(from: next, through: log.last.index, limit: limit)
+    guard held.isEmpty, case .onDisk(let position)? = log.slot(at: next),
+      let cache = role.leadership?.progress[peer]?.readCache
+    else { return held }
+    let cached = cache.entries(from: position, limit: limit)
+    guard cached.isEmpty else { return cached }
+    switch cache {
+    case .asked(let first, let last) where first <= position && position <= last: break
+    case .lost(position, _): break
+    case .none, .asked, .here, .lost:
+      let positions = log.onDisk(from: next, settings.limits)
+      guard let first = positions.first, let last = positions.last else { break }
+      effects.recalls.append(LogReadRequest(.replication(to: peer), positions))
+      role.leadership?.progress.update(peer) { $0.readCache = .asked(first: first, last: last) }
+    }
+    return []
+  }
+
+  private mutating func handleLogRead(
+    _ entries: [Entry], of request: LogReadRequest, for peer: NodeID
+  ) {
+    guard role.leadership?.progress[peer]?.readCache.awaits(request) == true else { return }
+    let first = request.positions[0]
+    let contiguous = Self.contiguousPrefix(entries, from: first)
+    let now = now
+    role.leadership?.progress.update(peer) {
+      $0.readCache = contiguous.isEmpty ? .lost(first, at: now) : .here(contiguous)
+    }
+    if contiguous.isEmpty, first.index > log.base.index,
+      first.index > snapshot?.position.index ?? .zero
+    {
+      effects.snapshotWanted = true
+    }
+  }
+
+  /// Whether the entry at `next` was found to be unreadable a moment ago: then the follower gets
+  /// the state, once a snapshot covers it.
+  func isUnreadable(_ next: LogIndex, _ progress: Progress) -> Bool {
+    if case .lost(let position, _) = progress.readCache { position.index == next } else { false }
+  }
+
+  /// Allows a failed log read to be retried after an election timeout.
+  mutating func retryFailedRead(for peer: NodeID, _ progress: Progress) {
+    guard case .lost(_, let found) = progress.readCache, now >= found + settings.electionMost
+    else { return }
+    role.leadership?.progress.update(peer) { $0.readCache = .none }
+  }
+
+  // MARK: For a member with corrupt entries
+
+  mutating func readForRepair(_ positions: [LogPosition], for peer: NodeID) {
+    guard !repairing.contains(peer), !positions.isEmpty else { return }
+    var wanted: [LogPosition] = []
+    var weight = 0
+    for position in positions {
+      weight += log.weight(at: position.index)
+      if weight > settings.limits.appendBytes, !wanted.isEmpty { break }
+      wanted.append(position)
+    }
+    repairing.append(peer)
+    effects.recalls.append(LogReadRequest(.repair(of: peer), wanted))
+  }
+
+  private mutating func sendRepairReply(of peer: NodeID, with entries: [Entry]) {
+    repairing.removeAll { $0 == peer }
+    guard !entries.isEmpty else { return }
+    send(.repairReply(RepairReply(entries: entries, absent: [])), to: peer)
+  }
+
+  // MARK: For the state machine
+
+  /// The entries to apply next when they are not in memory, because the state machine continues
+  /// from an older state.
+  mutating func readBackEntriesToApply() -> [Entry] {
+    let next = handedOut.next
+    guard case .onDisk(let position)? = log.slot(at: next) else { return [] }
+    switch replay {
+    case .asked(position, _): return []
+    case .here(let entries) where entries.first?.position == position:
+      replay = .none
+      return entries
+    case .lost(position, let found) where now < found + settings.electionMost: return []
+    case .none, .asked, .here, .lost:
+      let positions = log.onDisk(from: next, settings.limits)
+      guard let last = positions.last else { return [] }
+      replay = .asked(first: position, last: last)
+      effects.recalls.append(LogReadRequest(.application, positions))
+      return []
+    }
+  }
+
+  /// Unreadable entries are marked corrupt, so that they are fetched from peers and rewritten.
+  private mutating func handleReplayRead(_ entries: [Entry], of request: LogReadRequest) {
+    guard replay.awaits(request) else { return }
+    let contiguous = Self.contiguousPrefix(entries, from: request.positions[0])
+    replay = contiguous.isEmpty ? .lost(request.positions[0], at: now) : .here(contiguous)
+    if contiguous.isEmpty { recordCorruption(of: request.positions) }
+  }
+
+  /// Returns the consecutive entries starting at `first`.
+  private static func contiguousPrefix(_ entries: [Entry], from first: LogPosition) -> [Entry] {
+    guard entries.first?.position == first else { return [] }
+    let end = entries.indices.first { entries[$0].index != first.index + $0 }
+    return Array(entries[..<(end ?? entries.endIndex)])
+  }
+}

@@ -1,0 +1,19 @@
+/// The cluster-wide version that determines which kinds of entries, commands, frames and state
+/// tables may be used.
+///
+/// The active level is recorded in the log (`Payload.level`), so a command has the same effect on
+/// every member, whichever build it runs. Features above the active level stay disabled. The level
+/// never decreases. See docs/guides/UPGRADING.md for how to raise it.
+public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConvertible {
+  public let number: UInt8
+
+  @inlinable public init(_ number: UInt8) { self.number = number }
+
+  /// The level of a cluster whose log has no level entry.
+  public static let first = FeatureLevel(1)
+  /// The highest level that this build supports.
+  public static let newest = FeatureLevel(4)
+
+  @inlinable public static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.number < b.number }
+  public var description: String { "level \(number)" }
+}

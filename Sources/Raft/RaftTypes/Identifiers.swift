@@ -1,0 +1,71 @@
+/// Names a node of the cluster; chosen by the operator, never reused for another machine.
+public struct NodeID: Comparable, Hashable, Sendable, CustomStringConvertible {
+  public let number: UInt64
+
+  @inlinable public init(_ number: UInt64) { self.number = number }
+  @inlinable public static func < (a: NodeID, b: NodeID) -> Bool { a.number < b.number }
+  public var description: String { "n\(number)" }
+}
+
+/// A random ID assigned when a node's disk is formatted. A voter is identified by node ID and
+/// incarnation, so a node that returns with an empty disk is not mistaken for the original voter
+/// (pitfall 3).
+public struct DiskIncarnation: Hashable, Sendable, CustomStringConvertible {
+  public let number: UInt64
+
+  @inlinable public init(_ number: UInt64) { self.number = number }
+  public var description: String { "d\(String(number, radix: 16))" }
+
+  /// Parses the format of `description`. Returns nil for invalid text.
+  public init?(text: String) {
+    guard text.first == "d", let number = UInt64(text.dropFirst(), radix: 16),
+      DiskIncarnation(number).description == text
+    else { return nil }
+    self.init(number)
+  }
+}
+
+/// Names a cluster and its epoch. The number is random. The epoch grows with each recovery or
+/// restore, so that members from before it are rejected.
+public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
+  public let number: UInt64
+  /// The encoded form: the epoch in the low bits and `epochID` in the high bits.
+  package let epochWord: UInt64
+
+  private static let epochBits: UInt64 = 42
+  package static let lastEpoch: UInt64 = 1 << epochBits - 1
+
+  public init(_ number: UInt64, epoch: UInt64) {
+    self.number = number
+    epochWord = epoch
+  }
+
+  public var epoch: UInt64 { epochWord & Self.lastEpoch }
+
+  /// Tells apart independent recoveries that arrive at the same epoch. 0 in a new cluster.
+  package var epochID: UInt64 { epochWord >> Self.epochBits }
+
+  /// The same epoch with the low 22 bits of `id` as its ID.
+  package func with(epochID id: UInt64) -> ClusterID {
+    ClusterID(number, epoch: id << Self.epochBits | epoch)
+  }
+
+  public var description: String { "\(String(number, radix: 16)).\(epoch)" }
+
+  /// The epoch and its ID, formatted for error messages.
+  package var epochText: String {
+    "epoch \(epoch)" + (epochID == 0 ? "" : " (ID \(epochID))")
+  }
+}
+
+/// The leader's wall-clock time recorded in an entry, in milliseconds since 1970. It never
+/// decreases along the log, and is the state machine's only source of time (§6.3).
+public struct LogTime: Comparable, Hashable, Sendable {
+  public let milliseconds: UInt64
+
+  @inlinable public init(milliseconds: UInt64) { self.milliseconds = milliseconds }
+  public static let zero = LogTime(milliseconds: 0)
+  @inlinable public static func < (a: LogTime, b: LogTime) -> Bool {
+    a.milliseconds < b.milliseconds
+  }
+}

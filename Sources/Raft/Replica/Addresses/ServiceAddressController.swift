@@ -1,0 +1,156 @@
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import NetworkTypes
+internal import RaftCore
+internal import RaftTypes
+internal import VirtualIP
+
+/// Holds the service addresses assigned to this node and, on the leader, assigns them. The
+/// assignment table is in the store.
+struct ServiceAddressController: Sendable {
+  /// Nil if this node does not hold service addresses.
+  private var holder: ServiceAddressHolder?
+  private var director: ServiceAddressScheduler
+  /// The hash of the address table when it was last processed.
+  private var knownTableHash: UInt64?
+  private var knownLeader: NodeID?
+  /// The director's proposals are in the log up to this index, unless they were rejected.
+  private var proposedThrough = LogIndex.zero
+  /// Whether any service address is configured or still being released.
+  private var isInUse = false
+  /// Whether this node is drained, and so should neither lead nor hold addresses.
+  private(set) var isDrained = false
+
+  /// - Parameter runID: Must differ for each process start.
+  init(_ settings: ReplicaSettings, runID: UInt64) {
+    let times = ServiceAddressTiming(
+      maxElectionTimeout: settings.consensus.electionMost, heartbeat: settings.consensus.heartbeat)
+    director = ServiceAddressScheduler(times)
+    if settings.servesAddresses {
+      holder = ServiceAddressHolder(node: settings.id, runID: runID, times)
+    }
+  }
+
+  func nextDeadline(_ node: inout ReplicaState) -> Instant {
+    let own = holder?.nextDeadline(hasLeader: node.core.leader != nil)
+    return min(director.nextDeadline, own ?? .distantFuture)
+  }
+
+  /// - Returns: Whether requests or proposals may have been queued.
+  mutating func reconcile(_ requests: inout RequestCoordinator, _ node: inout ReplicaState) -> Bool
+  {
+    guard node.store.level > .first else { return false }
+    let hasChanged = knownTableHash != node.store.servicesHash
+    if hasChanged { syncTable(&node) }
+    guard isInUse else { return false }
+    node.effects.services += holder?.reconcile(at: node.now) ?? []
+    reportHealth(&requests, &node)
+    assign(hasChanged, &node)
+    return true
+  }
+
+  private mutating func syncTable(_ node: inout ReplicaState) {
+    let table = node.store.services
+    knownTableHash = table.stateHash
+    isDrained = table.drained.contains(node.settings.id)
+    holder?.update(table.entries.values, at: node.now)
+    isInUse = !table.entries.isEmpty || holder?.isIdle == false
+    node.effects.serviceTable = table.entries.values.filter { !$0.isLeaving }
+  }
+
+  var held: [IPAddress] { holder?.held ?? [] }
+
+  /// Describes the addresses without a healthy holder. Empty except on the leader.
+  func outages(_ node: ReplicaState) -> [String] {
+    node.isEstablishedLeader ? director.outages(node.store.services.entries.values) : []
+  }
+
+  /// Service address warnings for the leader's status: at most three, plus a count of the rest.
+  func warnings(_ node: ReplicaState) -> [String] {
+    guard node.isEstablishedLeader else { return [] }
+    let all = outages(node) + director.withoutStandby(node.store.services.entries.values)
+    let rest = all.count > 3 ? ["\(all.count - 3) more problems with service addresses"] : []
+    return (all.prefix(3).map { "that \($0)" } + rest).map { "reports \($0): see kvctl address ls" }
+  }
+
+  // MARK: Holding
+
+  mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant) {
+    holder?.handle(event, to: address, at: now)
+  }
+
+  mutating func setSlack(_ slack: TimeSpan) { holder?.expiryMargin = slack }
+
+  /// Sends this node's health to the leader, whose response renews its subleases.
+  private mutating func reportHealth(
+    _ requests: inout RequestCoordinator, _ node: inout ReplicaState
+  ) {
+    guard let leader = node.core.leader else { return }
+    if leader != knownLeader {
+      // The election has used up much of the sublease; waiting for the old leader could use the
+      // rest.
+      knownLeader = leader
+      if requests.cancelOwnCalls(newLeader: leader) { holder?.handleResponse(nil, at: node.now) }
+      holder?.reportSoon(at: node.now)
+    }
+    guard let report = holder?.takeDueReport(at: node.now) else { return }
+    let call = ClientCall(
+      .services(.report(report)),
+      timeoutMilliseconds: UInt32(clamping: node.settings.consensus.electionMost.milliseconds),
+      caller: node.store.asksWhoCalls ? .cluster : nil)
+    requests.begin(call, .selfIssued, &node)
+  }
+
+  mutating func receive(_ response: ClientReply.Body, at now: Instant) {
+    if case .services(.allowed(let numbers)) = response {
+      holder?.handleResponse(numbers, at: now)
+    } else {
+      holder?.handleResponse(nil, at: now)
+    }
+  }
+
+  // MARK: Assigning
+
+  mutating func wasReleased(_ assignment: UInt64, by peer: NodeID) {
+    director.released(assignment, by: peer)
+  }
+
+  mutating func lost(_ peer: NodeID) { director.markUnreachable(peer) }
+
+  private mutating func assign(_ tableHasChanged: Bool, _ node: inout ReplicaState) {
+    guard node.core.isLeader, !node.isStopping else { return director.stepDown() }
+    director.becomeLeader(node.core.term, at: node.now)
+    guard node.isEstablishedLeader, tableHasChanged || director.isDue(at: node.now) else { return }
+    if node.store.appliedIndex < min(proposedThrough, node.core.log.last.index) {
+      director.postponeRetries(at: node.now)
+    }
+    let table = node.store.services
+    let operations = director.decide(
+      table.entries.values, drained: table.drained, leader: node.settings.id, at: node.now)
+    guard !operations.isEmpty else { return }
+    for operation in operations { node.propose(.service(operation)) }
+    proposedThrough = LogIndex(node.core.log.last.index.number + UInt64(node.queue.proposals.count))
+  }
+
+  /// The leader's response, once a quorum has confirmed that it leads.
+  mutating func respond(
+    to query: ServiceAddressRequest, of origin: InFlightCall.Origin, _ node: inout ReplicaState
+  ) -> ClientReply.Body {
+    guard node.isEstablishedLeader else { return .failed(.notLeader(node.leaderHint)) }
+    director.becomeLeader(node.core.term, at: node.now)
+    let table = node.store.services
+    switch (query, origin) {
+    case (.overview, _):
+      let overview = director.overview(
+        table.entries.values, drained: table.drained, leader: node.settings.id,
+        quorum: UInt64(node.core.spareVoters), at: node.now)
+      return .services(.overview(overview))
+    case (.report, .local): return .services(.allowed([]))
+    case (.report(let report), _):
+      let sender = if case .peer(let peer, _) = origin { peer } else { node.settings.id }
+      return .services(
+        .allowed(director.handleReport(report, from: sender, table.entries.values, at: node.now)))
+    }
+  }
+}

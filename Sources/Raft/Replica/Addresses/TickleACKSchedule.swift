@@ -1,0 +1,32 @@
+internal import Determinism
+internal import NetworkTypes
+
+/// Schedules tickle ACKs to the previous holder's clients. Each is sent three times, because
+/// packets get lost, especially in a burst.
+struct TickleACKSchedule: Sendable {
+  private let chunks: [[Flow]]
+  private var due: [Instant]
+
+  /// Creates an empty schedule.
+  init() {
+    chunks = []
+    due = []
+  }
+
+  /// Sends immediately, after 50 ms in case the burst overflowed a queue, and after 600 ms in case
+  /// the client's first response went to the old holder. Linux responds to invalid segments only
+  /// once per 500 ms (`tcp_invalid_ratelimit` in ip-sysctl).
+  init(_ chunks: [[Flow]], at now: Instant) {
+    self.chunks = chunks
+    due = chunks.isEmpty ? [] : [now, now + .milliseconds(50), now + .milliseconds(600)]
+  }
+
+  var nextDeadline: Instant { due.first ?? .distantFuture }
+
+  /// Returns the connections due for a tickle ACK, in message-sized batches.
+  mutating func takeDue(at now: Instant) -> [[Flow]] {
+    guard now >= nextDeadline else { return [] }
+    due.removeFirst()
+    return chunks
+  }
+}

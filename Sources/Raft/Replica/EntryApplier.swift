@@ -1,0 +1,93 @@
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import RaftTypes
+
+/// Applies committed entries without blocking the event loop long enough to delay heartbeats.
+///
+/// Each step applies a bounded amount of work. An entry too large for one step is applied on
+/// another thread to a copy of the store, which then replaces the original. Its changes are still
+/// atomic, and the result is the same.
+struct EntryApplier: Sendable {
+  /// Committed entries not yet applied. The Raft core delivers no more until this is empty.
+  private var backlog: ArraySlice<Entry> = []
+  private var budget = WorkBudget(0)
+  /// The number of the job that is applying the first entry on another thread.
+  private var job: UInt64?
+  private var jobs: UInt64 = 0
+
+  var count: Int { backlog.count }
+  var isEmpty: Bool { backlog.isEmpty }
+  /// The entries that `applyNext` would apply, while `isReady`.
+  var entries: ArraySlice<Entry> { backlog }
+  var isReady: Bool { job == nil && !budget.isExhausted }
+
+  /// The pause lets the event loop serve its sockets.
+  func nextDeadline(after now: Instant) -> Instant {
+    job == nil && !backlog.isEmpty ? now + .microseconds(100) : .distantFuture
+  }
+
+  mutating func beginStep(work: Int) { budget = WorkBudget(work) }
+
+  mutating func append(_ entries: [Entry]) {
+    if backlog.isEmpty { backlog = entries[...] } else { backlog += entries }
+  }
+
+  /// Applies the first entry, or starts a job for it.
+  mutating func applyNext(_ entry: Entry, _ node: inout ReplicaState) -> WorkBudget.Outcome {
+    let outcome = node.store.apply(entry, within: &budget)
+    if case .applied = outcome {
+      removeFirst()
+    } else {
+      jobs += 1
+      job = jobs
+      node.offload(.apply(entry, StoreTransfer(node.store), job: jobs))
+    }
+    return outcome
+  }
+
+  /// Installs the store that a background job produced.
+  /// - Returns: The applied entry, or nil if the job was discarded in the meantime.
+  mutating func finish(job: UInt64, _ store: Store, _ node: inout ReplicaState) -> Entry? {
+    guard job == self.job, let entry = backlog.first else { return nil }
+    self.job = nil
+    removeFirst()
+    node.replaceStore(with: store)
+    return entry
+  }
+
+  /// Drops the backlog, because the state is corrupt or has been replaced.
+  mutating func discard() { (backlog, job) = ([], nil) }
+
+  private mutating func removeFirst() {
+    if backlog.count == 1 { backlog = [] } else { backlog = backlog[(backlog.startIndex + 1)...] }
+  }
+}
+
+/// Moves a store to another thread, so that the event loop keeps no reference that could turn out
+/// to be the last.
+///
+/// Unchecked: after it is made, only the job that it belongs to touches it.
+package final class StoreTransfer: @unchecked Sendable {
+  private var store: Store?
+
+  init(_ store: Store) { self.store = store }
+
+  func take() -> Store? { store.take() }
+}
+
+extension ReplicaState {
+  mutating func offload(_ work: StoreJob.Work, until deadline: Instant = .distantFuture) {
+    effects.scans.append(
+      StoreJob(work: work, view: store.view(), header: header, deadline: deadline))
+  }
+
+  /// A large store is freed on another thread.
+  mutating func replaceStore(with new: Store) {
+    let statistics = store.statistics
+    let isLarge = statistics.keys + statistics.historyRecords > settings.limits.workPerStep
+    let old = isLarge ? StoreTransfer(store) : nil
+    store = new
+    if let old { offload(.free(old)) }
+  }
+}

@@ -1,0 +1,33 @@
+internal import Determinism
+internal import RaftTypes
+
+/// Tracks members that run twice on copies of one disk, such as a cloned machine. The handshake
+/// rejects the copy, but an operator must stop it.
+struct DuplicateNodeTracker: Sendable {
+  private struct Duplicate {
+    let address: String
+    let at: Instant
+  }
+
+  private var duplicates = SortedMap<NodeID, Duplicate>()
+
+  /// How long a duplicate is reported after it was last seen. A running one reconnects about once a
+  /// second.
+  private static let retention = TimeSpan.seconds(10)
+
+  mutating func record(_ node: NodeID, at address: String, _ now: Instant) {
+    _ = duplicates.removeAll { now >= $1.at + Self.retention }
+    duplicates[node] = Duplicate(address: address, at: now)
+  }
+
+  /// The status warnings for the local node `own`.
+  func warnings(of own: NodeID, at now: Instant) -> [String] {
+    duplicates.filter { now < $0.1.at + Self.retention }.map { node, duplicate in
+      node == own
+        ? "has a duplicate: another process at \(duplicate.address) runs as node \(node.number) "
+          + "on a copy of its disk. Stop the copy"
+        : "rejects a second node \(node.number) at \(duplicate.address), which runs on a copy "
+          + "of that node's disk (a cloned machine, for example). Stop the copy"
+    }
+  }
+}

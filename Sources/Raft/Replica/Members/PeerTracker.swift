@@ -1,0 +1,106 @@
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import RaftCore
+internal import RaftTypes
+
+/// Tracks peers' feature levels and disk incarnations, and decides which peers to connect to.
+struct PeerTracker: Sendable {
+  /// Identifies the configuration from which the last peer set was built.
+  private struct PublishedConfiguration: Hashable {
+    let configuration: LogIndex
+    let isCommitted: Bool
+    let level: FeatureLevel
+  }
+
+  private var published: PublishedConfiguration?
+  /// The highest level that each peer supports.
+  private var levels = SortedMap<NodeID, FeatureLevel>()
+  /// The disks on which peers last connected, until this node leads and the membership has them.
+  private var disks = SortedMap<NodeID, DiskIncarnation>()
+
+  mutating func recordHandshake(_ peer: NodeID, supporting level: FeatureLevel) {
+    levels[peer] = level
+  }
+
+  mutating func recordHandshake(
+    _ peer: NodeID, on disk: DiskIncarnation, _ node: inout ReplicaState
+  ) {
+    disks[peer] = disk
+    node.queue.inputs.append(.peerDisk(peer, disk))
+  }
+
+  /// Only a leader admits a new disk, and the connection that showed it may be older than this
+  /// leadership. A response to a heartbeat proves that the connection is still up.
+  mutating func handleHeartbeatReply(from peer: NodeID, _ node: inout ReplicaState) {
+    guard !disks.isEmpty, node.core.isLeader, let disk = disks[peer] else { return }
+    if node.core.membership?.members[peer]?.incarnation == disk {
+      disks[peer] = nil
+    } else {
+      node.queue.inputs.append(.peerDisk(peer, disk))
+    }
+  }
+
+  /// Publishes the members of the effective configuration. A removed member stays connected until
+  /// the removal commits, because a leader that removes itself needs the replies to its last entry
+  /// (pitfall 26).
+  mutating func publishPeers(_ node: inout ReplicaState) {
+    guard let index = node.core.configurations.effectiveIndex else { return }
+    let current = PublishedConfiguration(
+      configuration: index, isCommitted: index <= node.core.commit, level: node.store.level)
+    guard current != published, var members = node.core.membership?.members else { return }
+    published = current
+    if !current.isCommitted {
+      for (id, member) in node.core.configurations.at(node.core.commit)?.members ?? SortedMap()
+      where members[id] == nil { members[id] = member }
+    }
+    node.effects.peers = PeerSet(members: members, configuration: index, level: current.level)
+  }
+
+  /// The members that are not known to support `level`.
+  func nodes(below level: FeatureLevel, _ node: inout ReplicaState) -> [NodeID] {
+    node.otherMembers.filter { levels[$0] ?? .first < level }
+  }
+
+  /// Finishes a rolling upgrade, if every member runs a binary that supports the level.
+  func raiseLevel(
+    to wanted: FeatureLevel?, _ requestID: RequestID, _ requests: inout RequestCoordinator,
+    _ node: inout ReplicaState
+  ) {
+    let target = wanted ?? .newest
+    let outdated = nodes(below: target, &node).map { "\($0.number)" }
+    if target > .newest {
+      let message = "this binary does not support feature \(target): upgrade all nodes first"
+      requests.fail(requestID, .badRequest(message), &node)
+    } else if target <= node.store.level {
+      requests.finish(requestID, .levelRaised(node.store.level), &node)
+    } else if outdated.isEmpty {
+      node.queue.proposals.append(Proposal(ticket: requestID, payload: .level(target)))
+    } else {
+      let message =
+        "cannot raise the feature level: node \(outdated.joined(separator: ", ")) is "
+        + "unreachable or runs an older version; upgrade and start every member first, or "
+        + "remove the failed ones"
+      requests.fail(requestID, .badRequest(message), &node)
+    }
+  }
+}
+
+extension ReplicaState {
+  /// The member list. Only the leader can include each member's match index.
+  var membershipResponse: ClientReply.Body {
+    guard let membership = core.membership, let index = core.configurations.effectiveIndex else {
+      return .failed(
+        .transient(.starting, "this node has not received the member list yet; use another node"))
+    }
+    var matches = SortedMap<NodeID, LogIndex>()
+    if case .leader(let leadership) = core.role {
+      matches = SortedMap(leadership.progress.map { ($0.0, $0.1.match) })
+      matches[settings.id] = core.log.durable
+    }
+    return .membership(
+      MembershipView(
+        membership: membership, index: index, isCommitted: index <= core.commit,
+        leader: core.leader, last: core.log.last.index, matches: matches))
+  }
+}

@@ -1,0 +1,43 @@
+package import RaftCore
+internal import RaftTypes
+package import WriteAheadLog
+
+extension RecoveredRaftState {
+  /// Converts the result of log recovery into the Raft core's initial state.
+  /// - Parameter shutdown: Used only if the data directory is unchanged since that shutdown.
+  package init(_ recovery: Recovery, after shutdown: CleanShutdownRecord? = nil) {
+    let snapshot: SnapshotDescriptor?
+    let covered: LogPosition?
+    let isStateValid: Bool
+    switch recovery.state {
+    case .sound(let file):
+      (snapshot, covered, isStateValid) = (file?.descriptor, file?.descriptor.position, true)
+    case .lost(let lost):
+      (snapshot, covered, isStateValid) = (lost.descriptor, lost.position, false)
+    }
+    var base = covered ?? .origin
+    var slots = recovery.slots
+    if let covered, let first = slots.first, first.position.index <= covered.index {
+      // Entries before the snapshot are kept for slow followers. The base is the first of them, or
+      // the last damaged one, which the snapshot covers.
+      let lastCorrupt = slots.lastIndex { slot in
+        if case .faulty(let position) = slot { position.index <= covered.index } else { false }
+      }
+      let cut = lastCorrupt ?? 0
+      base = slots[cut].position
+      slots.removeFirst(cut + 1)
+    }
+    self.init(
+      ballot: recovery.ballot, incarnation: recovery.identity.incarnation, snapshot: snapshot,
+      base: base, slots: slots, stateIsSound: isStateValid)
+    if let shutdown { adopt(shutdown) }
+  }
+
+  /// Adopts the commit index of a clean shutdown, unless the disk incarnation or the log end has
+  /// changed since.
+  package mutating func adopt(_ shutdown: CleanShutdownRecord) {
+    guard shutdown.incarnation == incarnation, shutdown.logEnd == slots.last?.position ?? base
+    else { return }
+    commit = shutdown.commit
+  }
+}

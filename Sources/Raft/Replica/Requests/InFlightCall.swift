@@ -1,0 +1,173 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import RaftCore
+internal import RaftTypes
+
+/// A client request that has not been responded to yet.
+struct InFlightCall: Sendable {
+  /// The source of the call, which receives the response.
+  enum Origin: Hashable, Sendable {
+    /// A client of this node.
+    case local(tag: UInt64)
+    /// A client of a peer, which forwarded the call under this ID.
+    case peer(NodeID, id: UInt64)
+    /// This node's own service address report.
+    case selfIssued
+  }
+  /// The call's processing stage, which determines the outcome reported on failure.
+  enum Stage: Hashable, Sendable {
+    /// Waits for a leader; had no effect.
+    case queued(since: Instant)
+    /// Submitted to the Raft core, with no effect yet.
+    case proposed
+    /// In the log; may or may not be committed.
+    case appended(LogPosition)
+    /// Sent to that node; may or may not have been applied.
+    case forwarded(NodeID)
+    /// Waits for proof of leadership.
+    case reading
+    /// A read waiting for this index to be applied.
+    case ready(LogIndex)
+    /// Being answered on another thread, from an immutable view.
+    case scanning
+    case transferring
+    /// Waits for this node's snapshot of at least this index.
+    case snapshotting(LogIndex)
+    case collectingStatus
+  }
+
+  let call: ClientCall
+  let origin: Origin
+  let deadline: Instant
+  var stage: Stage
+  /// Whether the call was resent, so an earlier attempt may have been applied.
+  var isResent = false
+  /// A transaction that cannot write. It is served like a read.
+  var readOnly: ReadOnlyTransaction?
+
+  /// Whether this kind of request has side effects.
+  var hasEffect: Bool {
+    switch call.request {
+    case .write: readOnly == nil
+    case .changeMembership, .raiseLevel, .transferLeadership, .takeSnapshot: true
+    case .read, .clusterStatus, .membership, .watch, .awaitChange, .examine, .services: false
+    }
+  }
+
+  /// Whether the request is not idempotent.
+  var isWrite: Bool {
+    switch call.request {
+    case .write: readOnly == nil
+    case .changeMembership: true
+    case .read, .raiseLevel, .transferLeadership, .takeSnapshot, .clusterStatus, .membership,
+      .watch, .awaitChange, .examine, .services:
+      false
+    }
+  }
+
+  /// Whether the call may have taken effect, given its current stage.
+  var mayHaveHadEffect: Bool {
+    switch stage {
+    case .appended, .forwarded, .transferring, .snapshotting: hasEffect
+    case .queued, .proposed, .reading, .ready, .scanning, .collectingStatus: false
+    }
+  }
+
+  /// Whether the call only renews leases, and so is safe to repeat.
+  var isRenewal: Bool {
+    guard case .write(let bytes) = call.request, let command = try? Command(decoding: bytes),
+      case .lease(.renew) = command.operation
+    else { return false }
+    // A rejection of the second attempt must not hide that the first was applied.
+    return command.stamp == nil && command.lock == nil
+  }
+
+  var isStaleRead: Bool {
+    switch call.request {
+    case .read(_, let consistency), .examine(_, let consistency): consistency == .stale
+    case .write: readOnly != nil && call.transactionConsistency == .stale
+    case .raiseLevel, .transferLeadership, .takeSnapshot, .clusterStatus, .membership, .watch,
+      .awaitChange, .services, .changeMembership:
+      false
+    }
+  }
+
+  var awaitedSnapshot: LogIndex? { if case .snapshotting(let index) = stage { index } else { nil } }
+
+  /// Marks a failure's outcome as unknown if an earlier attempt may have been applied.
+  func adjustedForResend(_ body: ClientReply.Body) -> ClientReply.Body {
+    guard isResent, case .failed(let error) = body else { return body }
+    return .failed(
+      ClientError(
+        error.code, error.message, outcome: .unknown, retryable: error.retryable,
+        leader: error.leader, cause: error.cause))
+  }
+
+  /// Rejects an operator's move of a voter that every quorum needs: after a typo, no leader could
+  /// undo it. If the other voters can form a quorum, the core checks that they are live. A sole
+  /// voter needs no peer, and the cluster itself records only addresses that have elected a leader.
+  func moveRejection(_ node: inout ReplicaState) -> ClientError? {
+    // The API moves one member per request.
+    guard case .changeMembership(.move(let moves)) = call.request, call.caller != .cluster,
+      moves.count == 1, let move = moves.first,
+      let membership = node.core.membership, !membership.isJoint, membership.isVoter(move.id),
+      membership.members[move.id]?.peerAddress != move.peerAddress
+    else { return nil }
+    let unmoved = membership.voters.count - 1
+    guard unmoved > 0, unmoved < Quorum.size(of: membership.voters.count) else { return nil }
+    return .badRequest(
+      "the cluster has no quorum without node \(move.id.number), so a wrong peer address could not "
+        + "be undone; nothing was changed. Run `kvctl member demote \(move.id.number)` first and "
+        + "promote it after the move, or stop the nodes and use `kvctl recover address`")
+  }
+
+  // MARK: Authorization
+
+  /// Authorizes requests that this node handles directly. A read is authorized when it is served, a
+  /// write when it is applied, and a forwarded call by the leader.
+  func denial(_ node: inout ReplicaState) -> StoreRejection? {
+    let isHandledLocally =
+      switch call.request {
+      case .read, .examine, .write, .watch, .awaitChange, .services: false
+      case .clusterStatus: true
+      case .membership: node.core.isLeader || node.core.leader == nil
+      case .takeSnapshot, .transferLeadership, .changeMembership, .raiseLevel: node.core.isLeader
+      }
+    return isHandledLocally ? node.store.refusal(of: call.request, by: call.caller) : nil
+  }
+
+  /// Whether this follower would deny a stale read, possibly because it has not applied a grant
+  /// yet. The read is then served linearizably.
+  func mayLackPermission(_ node: inout ReplicaState) -> Bool {
+    node.store.asksWhoCalls && !node.core.isLeader && node.core.leader != nil
+      && readDenial(&node) != nil
+  }
+
+  func readDenial(_ node: inout ReplicaState) -> StoreRejection? {
+    guard let transaction = readOnly?.transaction else {
+      return node.store.refusal(of: call.request, by: call.caller)
+    }
+    return node.store.rejection(of: transaction, by: call.caller)
+  }
+
+  /// A new leader's feature level and permissions are current only once it has applied an entry of
+  /// its own term. Until then it could omit a write's caller or honor revoked permissions.
+  func mustWaitForTermStart(_ node: inout ReplicaState) -> Bool {
+    let needsState =
+      switch call.request {
+      case .write: node.store.level <= FeatureLevel(2)
+      case .takeSnapshot, .transferLeadership, .changeMembership, .raiseLevel: true
+      case .read, .examine, .watch, .awaitChange, .services, .clusterStatus, .membership: false
+      }
+    return needsState && node.core.isLeader && !node.hasAppliedInTerm
+  }
+}
+
+/// Boxes the transaction, because calls are copied often and few have one.
+final class ReadOnlyTransaction: Sendable {
+  let transaction: Transaction
+
+  init(_ transaction: Transaction) { self.transaction = transaction }
+}

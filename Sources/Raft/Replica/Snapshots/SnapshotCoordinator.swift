@@ -1,0 +1,234 @@
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+
+/// Captures snapshots at snapshot marks, has them written on another thread, and installs snapshots
+/// received from the leader.
+struct SnapshotCoordinator: Sendable {
+  var repairer = SnapshotRepairer()
+  private(set) var scheduler = SnapshotScheduler()
+  /// Received snapshots, held until the next Raft step installs one.
+  private(set) var received: [(SnapshotDescriptor, Store)] = []
+
+  /// For a client-requested snapshot, the lowest possible index of its snapshot mark and the
+  /// deadline for committing it.
+  private var requestedMark: (index: LogIndex, deadline: Instant)?
+
+  var latestChecksum: StateChecksum? { scheduler.newest }
+
+  func nextDeadline(_ node: inout ReplicaState) -> Instant {
+    min(repairer.nextDeadline, idleDeadline(&node) ?? .distantFuture)
+  }
+
+  mutating func handleDeadlines(_ node: inout ReplicaState) {
+    if node.now >= repairer.nextDeadline { repairer.timedOut(&node) }
+    if let deadline = idleDeadline(&node), node.now >= deadline { proposeMark(&node) }
+  }
+
+  // MARK: Requests
+
+  /// Starts a snapshot requested by a client.
+  mutating func request(_ node: inout ReplicaState) {
+    node.hasSnapshotFailed = false
+    requestedMark =
+      requestedMark ?? (node.core.log.last.index.next, node.now + LeaderFitness.hangTimeout)
+    proposeMark(&node)
+  }
+
+  /// Fails snapshot requests that are blocked by a full or hung disk. No timer is needed: a full
+  /// local disk triggers a step, as does every heartbeat.
+  mutating func failBlockedRequests(
+    _ requests: inout RequestCoordinator, _ node: inout ReplicaState
+  ) {
+    if node.diskIsFull { requests.failSnapshots(.snapshotDiskFull(node.settings.id), &node) }
+    guard let (index, deadline) = requestedMark else { return }
+    let isWaiting = node.core.isLeader && node.core.commit < min(index, node.core.log.last.index)
+    guard !isWaiting || node.now >= deadline else { return }
+    requestedMark = nil
+    if isWaiting { requests.failSnapshots(.snapshotNotCommitted, &node) }
+  }
+
+  // MARK: Snapshot marks
+
+  mutating func noteRequest(_ node: inout ReplicaState) {
+    scheduler.recordCall(at: node.now, node.settings.limits)
+  }
+
+  mutating func noteCommand(size: Int, at now: Instant) { scheduler.recordCommand(size, at: now) }
+
+  mutating func noteDiskUsage(_ bytes: UInt64, _ node: inout ReplicaState) {
+    node.diskBytes = bytes
+    scheduler.update(diskBytes: bytes)
+  }
+
+  /// When an idle leader should propose an early snapshot.
+  private func idleDeadline(_ node: inout ReplicaState) -> Instant? {
+    node.core.isLeader ? scheduler.idleDeadline(node.store.statistics, node.settings.limits) : nil
+  }
+
+  mutating func proposeMarkIfDue(_ node: inout ReplicaState) {
+    guard node.core.isLeader, !scheduler.isProposed, scheduler.writing == nil,
+      scheduler.isDue(node.store.statistics, diskBytes: node.diskBytes, node.settings.limits)
+    else { return }
+    proposeMark(&node)
+  }
+
+  mutating func proposeMark(_ node: inout ReplicaState) {
+    guard !scheduler.isProposed else { return }
+    scheduler.wasProposed()
+    node.queue.proposals.append(
+      Proposal(ticket: SnapshotScheduler.requestID, payload: .snapshotMark))
+  }
+
+  mutating func wasAppended(_ requestID: RequestID) {
+    if requestID == SnapshotScheduler.requestID { scheduler.wasAppended() }
+  }
+
+  mutating func wasRejected(_ requestID: RequestID, at now: Instant) {
+    if requestID == SnapshotScheduler.requestID { scheduler.wasRejected(at: now) }
+  }
+
+  mutating func consensusStepped(endingLeadership: Bool) {
+    // The Raft core has either installed a received snapshot or needs none.
+    if !received.isEmpty { received = [] }
+    if endingLeadership { scheduler.leadershipEnded() }
+  }
+
+  mutating func reachedMark(_ index: LogIndex, _ node: inout ReplicaState) {
+    scheduler.reached(
+      StateChecksum(index: index, hash: node.store.stateHash), diskBytes: node.diskBytes)
+  }
+
+  // MARK: Writing
+
+  /// Captures the state at a snapshot mark, so that all nodes write identical files. If a write is
+  /// in progress, this snapshot is queued and replaces any queued one.
+  mutating func capture(at mark: Entry, _ node: inout ReplicaState) {
+    reachedMark(mark.index, &node)
+    guard let (snapshot, view) = node.snapshot(at: mark.position, mark.logTime) else { return }
+    scheduler.enqueue(snapshot, view)
+    writeNext(&node)
+  }
+
+  /// Takes a snapshot without waiting for a snapshot mark. Does nothing if one is in progress; the
+  /// Raft core repeats its request if needed.
+  mutating func captureNow(_ node: inout ReplicaState) {
+    guard scheduler.writing == nil, scheduler.waiting == nil,
+      let (snapshot, view) = node.snapshotOfApplied
+    else { return }
+    scheduler.enqueue(snapshot, view)
+    writeNext(&node)
+  }
+
+  /// The snapshot to write at shutdown, or nil if there is little to replay. It replaces one that
+  /// is still being written.
+  ///
+  /// It is not at a snapshot mark, so no peer has an identical file to repair it from. The previous
+  /// snapshot and the log are kept as a fallback until the next snapshot mark.
+  func snapshotAtStop(_ node: ReplicaState) -> (SnapshotDescriptor, StoreView)? {
+    let isDue =
+      scheduler.bytes >= node.settings.limits.minShutdownSnapshotBytes || scheduler.writing != nil
+    // On a full disk the log may lack entries, and it must not end before the snapshot.
+    return node.isStopping && isDue && !node.diskIsFull ? node.snapshotOfApplied : nil
+  }
+
+  private mutating func writeNext(_ node: inout ReplicaState) {
+    guard scheduler.writing == nil, let (snapshot, view) = scheduler.takeWaiting() else { return }
+    scheduler.writing = snapshot.position
+    node.hasSnapshotFailed = false
+    node.effects.snapshots.append(.write(snapshot, view))
+  }
+
+  mutating func written(
+    _ snapshot: SnapshotDescriptor, _ bytes: UInt64, _ requests: inout RequestCoordinator,
+    _ node: inout ReplicaState
+  ) {
+    defer { writeNext(&node) }
+    let position = snapshot.position
+    guard scheduler.wasWritten(position) else {
+      // The snapshot's state had diverged. Invalidate the file, unless a newer valid one has
+      // arrived from a peer.
+      let newest = node.core.stateIsSound ? node.core.snapshot?.position.index ?? .zero : .zero
+      if newest <= position.index { node.effects.snapshots.append(.invalidate(position.index)) }
+      return
+    }
+    repairer.supersede(through: position)
+    node.queue.inputs.append(.snapshotTaken(snapshot))
+    node.effects.events.append(.wroteSnapshot(position, bytes: bytes))
+    requests.snapshotWritten(position, bytes: bytes, &node)
+    // Requests that still wait arrived while this one was being written.
+    if scheduler.waiting == nil, node.core.isLeader, requests.awaitsSnapshot { proposeMark(&node) }
+  }
+
+  mutating func failed(
+    _ position: LogPosition, _ requests: inout RequestCoordinator, _ node: inout ReplicaState
+  ) {
+    _ = scheduler.wasWritten(position)
+    node.hasSnapshotFailed = true
+    requests.failSnapshots(.snapshotFailed(node.settings.id), &node)
+    writeNext(&node)
+  }
+
+  /// Invalidates all snapshots from `index` on, because the state had diverged by then.
+  mutating func invalidate(from index: LogIndex, _ node: inout ReplicaState) {
+    node.effects.snapshots.append(.invalidate(index))
+    scheduler.invalidate()
+  }
+
+  // MARK: Transfer
+
+  func send(_ chunk: SnapshotChunk, to peer: NodeID, _ node: inout ReplicaState) {
+    guard node.core.isLeader else { return }
+    let envelope = Envelope(
+      from: node.settings.id, to: peer, term: node.core.term, message: .snapshotChunk(chunk))
+    node.send(.raft(envelope), to: peer)
+  }
+
+  mutating func loaded(_ snapshot: SnapshotDescriptor, _ store: Store, _ node: inout ReplicaState) {
+    guard store.stateHash == snapshot.stateHash else {
+      return node.effects.events.append(
+        .refusedSnapshot(
+          snapshot.position, reason: "the snapshot's state does not match the stored hash"))
+    }
+    // Two snapshots may be loaded in one step. The Raft core chooses which to install (pitfall 36).
+    received.append((snapshot, store))
+    node.queue.inputs.append(.snapshotReceived(snapshot))
+  }
+
+  /// Replaces the state by that of a received snapshot.
+  mutating func install(_ snapshot: SnapshotDescriptor, _ node: inout ReplicaState) {
+    guard let (_, store) = received.first(where: { $0.0 == snapshot }) else {
+      preconditionFailure("Snapshots: \(snapshot.position) is to be installed but not loaded")
+    }
+    received = []
+    node.replaceStore(with: store)
+    node.cluster = snapshot.cluster
+    _ = scheduler.takeWaiting()
+    reachedMark(snapshot.position.index, &node)
+    node.effects.events.append(.installedSnapshot(snapshot.position))
+    repairer.supersede(through: snapshot.position)
+  }
+}
+
+extension ReplicaState {
+  /// Captures the current state. `position` must be the last applied entry.
+  func snapshot(at position: LogPosition, _ time: LogTime) -> (SnapshotDescriptor, StoreView)? {
+    guard let cluster, let membership = core.configurations.at(position.index) else { return nil }
+    let snapshot = SnapshotDescriptor(
+      position: position, logTime: time, membership: membership, cluster: cluster,
+      stateHash: store.stateHash)
+    return (snapshot, store.view())
+  }
+
+  /// A snapshot at the applied index. Nil if the state is invalid or that entry is no longer in
+  /// memory.
+  fileprivate var snapshotOfApplied: (SnapshotDescriptor, StoreView)? {
+    guard core.stateIsSound, case .entry(let entry)? = core.log.slot(at: store.appliedIndex) else {
+      return nil
+    }
+    return snapshot(at: entry.position, entry.logTime)
+  }
+}

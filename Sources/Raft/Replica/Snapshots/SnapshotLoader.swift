@@ -1,0 +1,56 @@
+package import KeyValueStore
+internal import RaftTypes
+package import WriteAheadLog
+
+/// Loads the state from a snapshot file, and checks all of it.
+package enum SnapshotLoader {
+  /// The reason that a snapshot file is unusable. Snapshots are never partially loaded.
+  package enum LoadError: Error, Sendable, CustomStringConvertible {
+    case file(LogError)
+    case content(SnapshotError)
+
+    package var description: String {
+      switch self {
+      case .file(let error): "\(error)"
+      case .content(let error): "\(error)"
+      }
+    }
+  }
+
+  /// Loads the store from the snapshot file at `path`.
+  package static func load<Files: FileSystem>(
+    _ path: String, on files: Files
+  ) throws(LoadError) -> Store {
+    let state: Result<Store, SnapshotError>
+    do throws(LogError) {
+      var reader = try SnapshotReader(files, path: path)
+      state = try read(&reader)
+    } catch {
+      throw .file(error)
+    }
+    do throws(SnapshotError) {
+      return try state.get()
+    } catch {
+      throw .content(error)
+    }
+  }
+
+  /// Reads the whole snapshot. Throws on I/O or checksum errors, and returns a failure if intact
+  /// bytes do not decode to a valid state.
+  package static func read<Files: FileSystem>(
+    _ reader: inout SnapshotReader<Files>
+  ) throws(LogError) -> Result<Store, SnapshotError> {
+    var decoder = SnapshotDecoder()
+    var failure: SnapshotError?
+    while let chunk = try reader.next() {
+      guard failure == nil else { continue }
+      do throws(SnapshotError) { try decoder.consume(chunk[...]) } catch { failure = error }
+    }
+    if let failure { return .failure(failure) }
+    do throws(SnapshotError) {
+      return .success(try decoder.finish(stateHash: reader.descriptor.stateHash))
+    } catch {
+      return .failure(error)
+    }
+  }
+}

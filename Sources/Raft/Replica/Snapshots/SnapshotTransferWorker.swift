@@ -1,0 +1,168 @@
+internal import KeyValueStore
+internal import PeerProtocol
+internal import RaftCore
+internal import RaftTypes
+package import WriteAheadLog
+
+/// Runs every `SnapshotJob` except `write`: reads snapshots and old entries for peers, repairs
+/// corrupt snapshots, and receives the leader's snapshot.
+package struct SnapshotTransferWorker<Files: FileSystem> {
+  /// The results of a job, to be handled in property order.
+  package struct Outcome {
+    package var inputs: [ReplicaInput] = []
+    /// A complete file to register with the log, and the input to deliver afterwards.
+    package var adopted: (file: SnapshotFile, then: ReplicaInput)?
+    package var isDiskFull = false
+    /// A message for the node's log.
+    package var warning: String?
+
+    package init() {}
+  }
+
+  private let files: Files
+  private let chunkBytes: Int
+  /// The file being sent; kept open, so that it can be finished even when newer ones replace it.
+  private var outgoing: SnapshotReader<Files>?
+  private var incoming: SnapshotReceiver<Files>?
+  /// The last fully received snapshot, kept to acknowledge resent chunks.
+  private var completed: LogPosition?
+  private var repair: SnapshotRepairWorker<Files>
+  private var entries: LogReader<Files>
+
+  /// - Parameter chunkBytes: The maximum snapshot bytes per message.
+  package init(_ files: Files, chunkBytes: Int) {
+    self.files = files
+    self.chunkBytes = chunkBytes
+    repair = SnapshotRepairWorker(files)
+    entries = LogReader(files)
+  }
+
+  /// Runs one job to completion.
+  package mutating func perform(_ job: SnapshotJob) -> Outcome {
+    var outcome = Outcome()
+    switch job {
+    case .write: preconditionFailure("SnapshotMover: own snapshots are written elsewhere")
+    case .send(let send): read(send, &outcome)
+    case .store(let chunk): store(chunk, &outcome)
+    case .invalidate(let index): invalidate(index, &outcome)
+    case .repair(let position, let repairChunk): repair(position, repairChunk, &outcome)
+    case .readLog(let logRead): read(logRead, &outcome)
+    case .readChunk(let request, let peer):
+      outcome.inputs.append(
+        .repairChunkRead(SnapshotRepairWorker.chunk(request, on: files), to: peer))
+    }
+    return outcome
+  }
+
+  private mutating func read(_ request: LogReadRequest, _ outcome: inout Outcome) {
+    let read = entries.entries(at: request.positions)
+    if read.count < request.positions.count {
+      outcome.warning =
+        """
+        cannot read \(request.positions.count - read.count) of \(request.positions.count) log \
+        entries starting at index \(request.positions[0].index.number)
+        """
+    }
+    outcome.inputs.append(.logRead(request, read))
+  }
+
+  private mutating func repair(
+    _ position: LogPosition, _ chunk: SnapshotRepairChunk?, _ outcome: inout Outcome
+  ) {
+    do throws(LogError) {
+      switch try repair.repair(position, chunk) {
+      case .progress(let progress): outcome.inputs.append(.repair(position, progress))
+      case .repaired(let file, let store):
+        // Report completion first. Installing the snapshot ends the repair, after which it would
+        // not be logged.
+        outcome.inputs.append(.repair(position, .complete))
+        outcome.adopted = (file, .snapshotLoaded(file.descriptor, store))
+      }
+    } catch {
+      outcome.warning =
+        "cannot repair the snapshot at index \(position.index.number) yet: \(error)"
+      outcome.inputs.append(.repair(position, .failed))
+    }
+  }
+
+  private func invalidate(_ index: LogIndex, _ outcome: inout Outcome) {
+    do throws(LogError) {
+      try SnapshotReader.condemn(files, from: index)
+    } catch {
+      // Not fatal: the next hash comparison detects the divergence again.
+      outcome.warning = "cannot remove the snapshots at or after index \(index.number): \(error)"
+    }
+  }
+
+  private mutating func read(_ send: SnapshotSend, _ outcome: inout Outcome) {
+    do throws(LogError) {
+      if outgoing?.descriptor != send.snapshot {
+        outgoing = try SnapshotReader(files, snapshot: send.snapshot.position)
+      }
+      guard var reader = outgoing else { return }
+      outgoing = nil
+      let offset = min(Int(clamping: send.offset), reader.size)
+      // A follower that already has the whole file gets an empty chunk.
+      let bytes = offset < reader.size ? try reader.soundBytes(chunkBytes, at: offset) : []
+      let chunk = SnapshotChunk(
+        snapshot: send.snapshot, offset: UInt64(offset), size: UInt64(reader.size),
+        bytes: bytes[...])
+      // Keep the file open only during the transfer. An open file holds its disk space after
+      // deletion, but reopening rereads it from the start.
+      outgoing = offset < reader.size ? reader : nil
+      outcome.inputs.append(.chunkRead(chunk, to: send.to))
+    } catch {
+      // The Raft core retries, with a newer snapshot if there is one.
+      outgoing = nil
+      if case .damaged = error {
+        outcome.inputs.append(.snapshotDamaged(send.snapshot.position))
+      }
+      outcome.warning =
+        "cannot read the snapshot at index \(send.snapshot.position.index.number): \(error)"
+    }
+  }
+
+  private mutating func store(_ chunk: SnapshotChunk, _ outcome: inout Outcome) {
+    let position = chunk.snapshot.position
+    guard completed != position else {
+      outcome.inputs.append(.chunkStored(position, received: chunk.size))
+      return
+    }
+    do throws(LogError) {
+      if incoming?.descriptor != chunk.snapshot || incoming?.size != Int(clamping: chunk.size) {
+        incoming = try SnapshotReceiver(
+          files, chunk.snapshot, size: Int(clamping: chunk.size))
+      }
+      guard var receiver = incoming else { return }
+      incoming = nil
+      try receiver.append(offset: Int(clamping: chunk.offset), chunk.bytes)
+      outcome.inputs.append(.chunkStored(position, received: UInt64(receiver.received)))
+      if receiver.received == receiver.size {
+        try complete(&receiver, &outcome)
+      } else {
+        incoming = receiver
+      }
+    } catch {
+      incoming = nil
+      if case .diskFull = error { outcome.isDiskFull = true }
+      outcome.warning =
+        "cannot store the leader's snapshot at index \(position.index.number): \(error)"
+    }
+  }
+
+  private mutating func complete(
+    _ receiver: inout SnapshotReceiver<Files>, _ outcome: inout Outcome
+  ) throws(LogError) {
+    let file = try receiver.finish()
+    do throws(SnapshotLoader.LoadError) {
+      let store = try SnapshotLoader.load(file.path, on: files)
+      completed = file.descriptor.position
+      outcome.adopted = (file, .snapshotLoaded(file.descriptor, store))
+    } catch {
+      outcome.warning = "the snapshot \(file.path) is not usable: \(error)"
+      // Remove the file, because it already has its final name and would be loaded at the next
+      // start.
+      try? files.remove(file.path)
+    }
+  }
+}

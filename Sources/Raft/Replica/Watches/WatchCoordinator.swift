@@ -1,0 +1,365 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import Determinism
+internal import KeyValueStore
+internal import RaftCore
+internal import RaftTypes
+
+/// Serves local clients' watches from this node's applied state, whether it is leader or follower.
+struct WatchCoordinator: Sendable {
+  private var table = WatchTable()
+  /// The hash of the permissions by which the open watches were authorized.
+  private var authorizedBy: UInt64 = 0
+  /// The work that this step may still do, in the items of `WorkBudget`. Each watch gets its own
+  /// copy of an event, so one write can cost thousands of times its size.
+  private var budget = 0
+  private var deferred = ChunkedQueue<UInt64>()
+
+  /// The maximum changes searched directly on the event loop, about 0.1 ms of work.
+  private static let inlineSearchLimit = 1000
+  /// If a step changes more keys than this, all waiting watches are woken instead of using the
+  /// index.
+  private static let keyLookupLimit = 1000
+  private static let bytesPerItem = 2048
+
+  var count: Int { table.count }
+
+  /// The pause lets the event loop serve its sockets.
+  func nextDeadline(after now: Instant) -> Instant {
+    deferred.isEmpty ? table.nextDeadline : min(table.nextDeadline, now + .microseconds(100))
+  }
+
+  /// Resets the work budget and serves the watches deferred by the previous step, in order.
+  mutating func beginStep(_ node: inout ReplicaState) {
+    budget = node.settings.limits.workPerStep
+    while budget > 0, let tag = deferred.first {
+      deferred.removeFirst()
+      deferred.letGo(2)
+      guard table[tag]?.stage == .deferred else { continue }
+      table.update(tag) { $0.stage = .idle }
+      requestNext(tag, &node)
+    }
+  }
+
+  // MARK: Clients
+
+  /// Nothing is sent before the client requests the first event.
+  /// - Parameter acknowledged: a watch without a start revision begins after this write, so that a
+  ///   client of a follower is not sent what it wrote before.
+  mutating func subscribe(
+    _ call: ClientCall, _ tag: UInt64, after acknowledged: ReplyHeader?, _ node: inout ReplicaState
+  ) {
+    let (query, mode, start): (WatchQuery, Watch.Mode, Revision?)
+    switch call.request {
+    case .watch(let watch):
+      (query, mode) = (watch, .events)
+      start = watch.from.map { Revision(max($0.number, 1) - 1) }
+    case .awaitChange(let read, let after):
+      (query, mode, start) = (WatchQuery(range: read.range), .value(read), after)
+    case .write, .read, .transferLeadership, .takeSnapshot, .clusterStatus, .changeMembership,
+      .membership, .raiseLevel, .examine, .services:
+      return end(tag, .badRequest("this request type cannot be streamed"), &node)
+    }
+    guard !node.isReplayingLog else {
+      return end(tag, node.isRemoved ? .notMember : .replayingLog, &node)
+    }
+    if let denial = node.store.refusal(of: call.request, by: call.caller) {
+      return end(tag, ClientError(denial), &node)
+    }
+    guard !node.isRemoved else { return end(tag, .notMember, &node) }
+    guard !node.isIsolated || call.waitsForLeader else { return end(tag, .isolated, &node) }
+    guard count < node.settings.limits.watches else {
+      let message = "this node has reached its limit of \(count) watches; use another node"
+      return end(tag, .transient(.overloaded, message), &node)
+    }
+    let timeout = min(call.timeoutMilliseconds, node.settings.limits.timeoutMilliseconds)
+    let isEndless = call.timeoutMilliseconds == .max && mode == .events
+    let end = isEndless ? .distantFuture : node.now + .milliseconds(UInt64(timeout))
+    let latest = [node.header, acknowledged].compactMap(\.self).max { $0.index < $1.index }
+    let origin = start == nil ? latest : nil
+    table.add(
+      Watch(
+        query: query, mode: mode,
+        minIndex: max(call.minIndex ?? .zero, origin?.index ?? .zero),
+        caller: call.caller, waitsForLeader: call.waitsForLeader,
+        position: WatchPosition(start ?? origin?.revision ?? node.store.revision),
+        nextDeadline: min(query.nextProgress(after: node.now), end), end: end), tag)
+  }
+
+  /// The client has taken the last event and wants the next.
+  mutating func requestNext(_ tag: UInt64, _ node: inout ReplicaState) {
+    guard let watch = table[tag], watch.stage == .idle else { return }
+    if let outage = outage(&node), node.mustEndWatches || !watch.waitsForLeader {
+      return end(tag, outage, &node)
+    }
+    guard watch.end > node.now || watch.mode != .events else { return end(tag, nil, &node) }
+    // A node that is cut off cannot know whether the watch is still permitted.
+    guard watch.minIndex <= node.store.appliedIndex, !node.isIsolated else {
+      return table.markAwaitingIndex(tag)
+    }
+    table.update(tag) { $0.stage = .waiting }
+    serve(tag, &node)
+  }
+
+  /// The progress notification follows any events that are due.
+  mutating func requestProgress(_ tag: UInt64, _ node: inout ReplicaState) {
+    table.update(tag) { $0.isProgressRequested = true }
+    if table.notifiedRevision == node.store.revision, table[tag]?.stage == .waiting {
+      table.skip(tag)
+    }
+    serve(tag, &node)
+  }
+
+  mutating func unsubscribe(_ tag: UInt64) { table.remove(tag) }
+
+  // MARK: Serving
+
+  /// Sends a waiting watch its pending events, if any.
+  private mutating func serve(_ tag: UInt64, _ node: inout ReplicaState) {
+    guard let watch = table[tag], watch.stage == .waiting, node.core.stateIsSound else { return }
+    guard watch.hasStarted else { return begin(watch, tag, &node) }
+    let newest = node.store.revision
+    guard watch.position.revision < newest || watch.position.key != nil else {
+      // A watch that starts at a future revision has no progress to report yet.
+      if watch.isProgressRequested, watch.position.revision == newest {
+        send(.progress(newest), to: tag, &node)
+      }
+      return
+    }
+    guard budget > 0 else {
+      table.update(tag) { $0.stage = .deferred }
+      return deferred.append(tag)
+    }
+    budget -= 1
+    guard !node.store.hasChanges(after: watch.position, beyond: Self.inlineSearchLimit) else {
+      table.update(tag) { $0.stage = .searching }
+      return node.offload(.changes(tag, after: watch.position, watch.query))
+    }
+    let page = Result { () throws(StoreRejection) in
+      try node.store.changes(after: watch.position, watch.query)
+    }
+    handleChanges(tag, page, &node)
+  }
+
+  private mutating func begin(_ watch: Watch, _ tag: UInt64, _ node: inout ReplicaState) {
+    table.update(tag) { $0.hasStarted = true }
+    let (start, newest) = (watch.position.revision, node.store.revision)
+    switch watch.mode {
+    case .events:
+      guard start.next < node.store.oldestChange else {
+        return send(.watching(from: start), to: tag, &node)
+      }
+      guard watch.query.from == nil else {
+        return end(tag, ClientError(.compacted(oldest: node.store.oldestChange)), &node)
+      }
+      // The watch has no explicit start revision, and this node caught up past a compaction while
+      // it waited.
+      table.update(tag) { $0.position = WatchPosition(newest) }
+      send(.watching(from: newest), to: tag, &node)
+    case .value(let query):
+      guard start < newest else { return }
+      // A key has the revision of its last put. Only for a missing one, or a range, is history
+      // needed; if that is compacted, the current state is sent.
+      let put =
+        query.range.end == .single ? (try? node.store.read(query))?.items.first?.modRevision : nil
+      // A client that has seen nothing waits for the key to appear, even if it existed once.
+      if put.map({ $0 <= start }) ?? (start == Revision(0)) {
+        table.update(tag) { $0.position = WatchPosition(newest) }
+      } else if put == nil, start.next >= node.store.oldestChange {
+        serve(tag, &node)
+      } else {
+        sendValue(query, to: tag, &node)
+      }
+    }
+  }
+
+  /// Handles the result of a history search for a watch.
+  mutating func handleChanges(
+    _ tag: UInt64, _ result: Result<ChangePage, StoreRejection>, _ node: inout ReplicaState
+  ) {
+    guard let watch = table[tag], watch.stage != .idle else { return }
+    switch result {
+    case .failure(let rejection): end(tag, ClientError(rejection), &node)
+    case .success(let page):
+      table.update(tag) { ($0.position, $0.stage) = (page.end, .waiting) }
+      guard !page.revisions.isEmpty else {
+        if let outage = outage(&node), !watch.waitsForLeader { return end(tag, outage, &node) }
+        // The state may have advanced while another thread searched.
+        if page.end.revision < node.store.revision || watch.isProgressRequested {
+          serve(tag, &node)
+        }
+        return
+      }
+      budget -= page.revisions.reduce(0) { $0 + $1.size } / Self.bytesPerItem
+      switch watch.mode {
+      case .events: send(.changes(page.revisions), to: tag, &node)
+      case .value(let query): sendValue(query, to: tag, &node)
+      }
+    }
+  }
+
+  private mutating func sendValue(_ query: RangeQuery, to tag: UInt64, _ node: inout ReplicaState) {
+    do throws(StoreRejection) { send(.range(try node.store.read(query)), to: tag, &node) } catch {
+      end(tag, ClientError(error), &node)
+    }
+  }
+
+  private mutating func send(_ body: ClientReply.Body, to tag: UInt64, _ node: inout ReplicaState) {
+    let now = node.now
+    table.update(tag) { watch in
+      watch.stage = .idle
+      if case .progress = body { watch.isProgressRequested = false }
+      watch.nextDeadline = min(watch.query.nextProgress(after: now), watch.end)
+    }
+    let reply = ClientReply(stamp: node.header, body: body)
+    node.effects.notifications.append(WatchNotification(tag: tag, body: .reply(reply)))
+  }
+
+  private mutating func end(_ tag: UInt64, _ error: ClientError?, _ node: inout ReplicaState) {
+    table.remove(tag)
+    node.effects.notifications.append(WatchNotification(tag: tag, body: .end(error)))
+  }
+
+  // MARK: Node state changes
+
+  /// Notifies watches after entries were applied.
+  mutating func stateAdvanced(_ node: inout ReplicaState) {
+    if authorizedBy != node.store.rightsHash { authorize(&node) }
+    let newest = node.store.revision
+    defer { table.notifiedRevision = newest }
+    for tag in table.takeReady(node.store.appliedIndex) {
+      table.update(tag) { $0.stage = .waiting }
+      serve(tag, &node)
+    }
+    guard table.isAnyWaiting, newest > table.notifiedRevision else { return }
+    guard
+      let keys = node.store.changedKeys(after: table.notifiedRevision, most: Self.keyLookupLimit)
+    else {
+      return wake(table.waiting, &node)
+    }
+    // A watch that was served for one key no longer waits when the next is looked up.
+    for key in keys { wake(table.tags(waitingFor: key), &node) }
+  }
+
+  /// A snapshot has replaced the state; what the watches have missed is in its history.
+  mutating func stateReplaced(_ node: inout ReplicaState) {
+    table.notifiedRevision = Revision(0)
+    stateAdvanced(&node)
+  }
+
+  private mutating func wake(_ tags: [UInt64], _ node: inout ReplicaState) {
+    for tag in tags {
+      table.skip(tag)
+      serve(tag, &node)
+    }
+  }
+
+  /// Ends the watches that are no longer permitted.
+  private mutating func authorize(_ node: inout ReplicaState) {
+    authorizedBy = node.store.rightsHash
+    guard node.store.asksWhoCalls else { return }
+    for tag in table.all {
+      guard let watch = table[tag],
+        let denial = node.store.refusal(of: .watch(watch.query), by: watch.caller)
+      else { continue }
+      end(tag, ClientError(denial), &node)
+    }
+  }
+
+  mutating func isolationChanged(_ node: inout ReplicaState) {
+    guard node.isIsolated else { return stateAdvanced(&node) }
+    for tag in table.all where table[tag]?.waitsForLeader == false { end(tag, .isolated, &node) }
+  }
+
+  // MARK: Time
+
+  /// Sends progress notifications and ends timed-out watches.
+  mutating func handleDeadlines(_ node: inout ReplicaState) {
+    let now = node.now
+    table.leaderlessDeadline =
+      node.core.leader == nil
+      ? table.leaderlessDeadline ?? now + node.settings.leaderTimeout * 2 : nil
+    if node.mustEndWatches || table.shouldReportOutage(at: now), count > 0 {
+      endUnservableWatches(&node)
+    }
+    for tag in table.expired(at: now) {
+      guard let watch = table[tag] else { continue }
+      guard watch.mode == .events else {
+        expire(watch, tag, &node)
+        continue
+      }
+      guard watch.end > now else {
+        // A busy client learns of the end when it requests the next event.
+        if watch.stage != .idle { end(tag, nil, &node) }
+        continue
+      }
+      // Only a waiting watch has been sent everything.
+      if isCaughtUp(watch, &node) {
+        table.skip(tag)
+        send(.progress(node.store.revision), to: tag, &node)
+      }
+      table.reschedule(tag, for: watch.query.nextProgress(after: now))
+    }
+  }
+
+  private func isCaughtUp(_ watch: Watch, _ node: inout ReplicaState) -> Bool {
+    watch.stage == .waiting && watch.hasStarted && table.notifiedRevision == node.store.revision
+      && !node.isReplayingLog
+  }
+
+  /// Times out a wait for a single change. The client resumes from the response's revision, so that
+  /// revision must not skip unsent changes.
+  private mutating func expire(_ watch: Watch, _ tag: UInt64, _ node: inout ReplicaState) {
+    let known = isCaughtUp(watch, &node) ? table.notifiedRevision : watch.position.revision
+    let revision = node.isReplayingLog ? known : min(node.store.revision, known)
+    let header = ReplyHeader(
+      node: node.settings.id, term: node.core.term, index: node.store.appliedIndex,
+      revision: revision)
+    let reply = ClientReply(stamp: header, body: .progress(revision))
+    node.effects.notifications.append(WatchNotification(tag: tag, body: .reply(reply)))
+    table.remove(tag)
+  }
+
+  /// Ends watches when this node stops or loses contact with the cluster, so that clients switch
+  /// nodes. Idle watches end with their next request.
+  mutating func endUnservableWatches(_ node: inout ReplicaState) {
+    guard let outage = outage(&node) else { return }
+    for tag in table.listening where node.mustEndWatches || table[tag]?.waitsForLeader == false {
+      end(tag, outage, &node)
+    }
+  }
+
+  /// The reason that this node cannot serve watches, or nil if it can.
+  private func outage(_ node: inout ReplicaState) -> ClientError? {
+    let advice = "resume the watch on another node from the last revision received"
+    if node.isStopping {
+      let leader = node.core.isLeader ? nil : node.leaderHint
+      return .transient(.stopping, "this node is stopping; \(advice)", leader: leader)
+    }
+    if node.isRemoved { return .notMember }
+    if let error = node.supersededError { return error }
+    if node.missesEntries {
+      let problem = node.diskIsFull ? "is full" : "does not respond"
+      return .transient(.timeout, "this node's disk \(problem); \(advice)")
+    }
+    guard let from = table.leaderlessDeadline, from <= node.now else { return nil }
+    return .transient(.noQuorum, "this node has lost contact with the cluster; \(advice)")
+  }
+}
+
+extension ReplicaState {
+  /// Whether even watches that tolerate a missing leader must end.
+  fileprivate var mustEndWatches: Bool {
+    isStopping || isRemoved || missesEntries || supersededError != nil
+  }
+
+  /// Whether this follower's disk is hung, so that it acknowledges nothing and the leader stops
+  /// sending it entries.
+  fileprivate var missesEntries: Bool { diskIsHung && !core.isLeader }
+}
+
+extension WatchQuery {
+  fileprivate func nextProgress(after now: Instant) -> Instant {
+    progress.map { now + .milliseconds(UInt64($0)) } ?? .distantFuture
+  }
+}

@@ -1,0 +1,111 @@
+internal import Crypto
+internal import FoundationEssentials
+internal import Glibc
+internal import X509
+
+/// One step of a CA rotation: the CAs that a node is to trust, and possibly the key that it is to
+/// sign with. It is signed by a CA that the node already trusts, because a cluster may have TLS
+/// without authentication.
+package struct CAUpdate: Sendable {
+  /// PEM: certificates, and at most one private key.
+  package let text: String
+  /// Base64.
+  package let signature: String
+
+  package init(text: String, signature: String) { (self.text, self.signature) = (text, signature) }
+
+  package init(
+    trusting trusted: [CACertificate], signingWith active: CertificateAuthority? = nil,
+    by signer: CertificateAuthority
+  ) throws(CertificateManagementError) {
+    let text = try CertificateKeyPair.text(trusted.map(\.certificate)) + (active?.keyText ?? "")
+    let signature = try CertificateManagementError.withContext("cannot sign the CA update") {
+      try signer.key.signature(for: Self.message(text))
+    }
+    self.init(text: text, signature: signature.rawRepresentation.base64EncodedString())
+  }
+
+  // The prefix keeps any other signature of the CA from passing for an update.
+  private static func message(_ text: String) -> Data { Data("quoin CA update\n\(text)".utf8) }
+
+  fileprivate func isSigned(by certificate: Certificate) -> Bool {
+    guard let key = P256.Signing.PublicKey(certificate.publicKey),
+      let bytes = Data(base64Encoded: signature),
+      let signature = try? P256.Signing.ECDSASignature(rawRepresentation: bytes)
+    else { return false }
+    return key.isValidSignature(signature, for: Self.message(text))
+  }
+}
+
+extension CertificateDirectory {
+  /// Verifies and stores an update. It must keep the CA that this node signs with, so that a crash
+  /// between the two files leaves a usable pair.
+  func apply(_ update: CAUpdate) throws(CertificateManagementError) {
+    guard try trusted().contains(where: update.isSigned) else {
+      throw CertificateManagementError(
+        """
+        the update is not signed by a CA that this node trusts; compare the output of kvctl ca \
+        show on the nodes
+        """
+      )
+    }
+    let certificates = try CertificateKeyPair.certificates(update.text)
+    guard let current = try ca(), certificates.contains(current.certificate) else {
+      throw CertificateManagementError(
+        """
+        the CA update omits the CA that this node uses for signing, or this node does not have \
+        the CA's key
+        """
+      )
+    }
+    var next: CertificateAuthority?
+    if update.text.contains("PRIVATE KEY") {
+      next = try CertificateAuthority(certificate: update.text, key: update.text)
+    }
+    try SecretFile.write(
+      try CertificateKeyPair.text(certificates), to: caFile, isSecret: false)
+    guard let next, next.certificate != current.certificate else { return }
+    try SecretFile.write(next.keyText, to: caKeyFile, isSecret: true)
+    try revokeTokens()
+  }
+
+  /// Trusts only this CA from now on. The node must be restarted, to end its connections.
+  package func replace(with ca: CertificateAuthority) throws(CertificateManagementError) {
+    try revokeTokens()
+    let both = try [ca.certificate] + trusted().filter { $0 != ca.certificate }
+    try SecretFile.write(try CertificateKeyPair.text(both), to: caFile, isSecret: false)
+    try SecretFile.write(ca.keyText, to: caKeyFile, isSecret: true)
+    try SecretFile.write(
+      try CertificateKeyPair.text([ca.certificate]), to: caFile, isSecret: false)
+  }
+
+  /// A rotation that was begun on this machine and is not finished.
+  package struct PendingCARotation {
+    package let next: CertificateAuthority
+    package let isCompromised: Bool
+
+    package init(next: CertificateAuthority, isCompromised: Bool) {
+      (self.next, self.isCompromised) = (next, isCompromised)
+    }
+  }
+
+  private var rotationFile: String { path + "/rotation" }
+
+  /// Nil if none is in progress.
+  package func rotation() throws(CertificateManagementError) -> PendingCARotation? {
+    guard let text = try SecretFile.read(rotationFile, isSecret: true) else { return nil }
+    return PendingCARotation(
+      next: try CertificateAuthority(certificate: text, key: text),
+      isCompromised: text.hasPrefix("compromised"))
+  }
+
+  /// Stores the pending rotation, or clears it if nil.
+  package func record(_ rotation: PendingCARotation?) throws(CertificateManagementError) {
+    guard let rotation else {
+      _ = unlink(rotationFile)
+      return
+    }
+    let kind = rotation.isCompromised ? "compromised" : "planned"
+    try SecretFile.write("\(kind)\n" + rotation.next.exportText, to: rotationFile, isSecret: true)
+  }
+}

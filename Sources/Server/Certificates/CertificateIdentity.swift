@@ -1,0 +1,68 @@
+internal import SwiftASN1
+internal import X509
+
+/// The node or user in a certificate's subject.
+package enum CertificateIdentity: Hashable, Sendable {
+  /// A member. `since` is the membership index at its admission, so an unknown node with an older
+  /// index must have been removed.
+  case node(UInt64, since: UInt64)
+  case user(String)
+
+  private static let nodeOrganization = "quoin node"
+  private static let userOrganization = "quoin user"
+
+  /// `2.5.4.5` of X.520: the subject's own serial number, not the certificate's.
+  private static let serialNumber: ASN1ObjectIdentifier = [2, 5, 4, 5]
+
+  var subject: DistinguishedName {
+    get throws {
+      switch self {
+      case .node(let number, let since):
+        DistinguishedName([
+          .init(.init(type: .RDNAttributeType.organizationName, utf8String: Self.nodeOrganization)),
+          .init(.init(type: .RDNAttributeType.commonName, utf8String: "node-\(number)")),
+          .init(try .init(type: Self.serialNumber, printableString: "\(since)")),
+        ])
+      case .user(let name):
+        DistinguishedName([
+          .init(.init(type: .RDNAttributeType.organizationName, utf8String: Self.userOrganization)),
+          .init(.init(type: .RDNAttributeType.commonName, utf8String: name)),
+        ])
+      }
+    }
+  }
+
+  /// Reads only the subject, because `Certificate` rejects signature algorithms that BoringSSL has
+  /// verified, such as RSA-PSS.
+  init?(der: [UInt8]) {
+    guard case .constructed(let parts)? = try? DER.parse(der).content,
+      case .constructed(let fields)? = Array(parts).first?.content
+    else { return nil }
+    // After the optional version: serial number, algorithm, issuer, validity (RFC 5280, 4.1).
+    let subject = Array(fields.drop { $0.identifier.tagClass == .contextSpecific }.dropFirst(4))
+    guard let node = subject.first, let name = try? DistinguishedName(derEncoded: node) else {
+      return nil
+    }
+    self.init(name)
+  }
+
+  /// Parses a subject without checking the issuer. Returns nil if it has no valid identity.
+  ///
+  /// External CAs issue only user certificates, so node subjects use a form that cannot occur by
+  /// accident.
+  init?(_ subject: DistinguishedName) {
+    let attributes = subject.flatMap { $0 }
+    let text = { (type: ASN1ObjectIdentifier) in
+      attributes.first { $0.type == type }.flatMap { String($0.value) }
+    }
+    guard let name = text(.RDNAttributeType.commonName), !name.isEmpty else { return nil }
+    guard text(.RDNAttributeType.organizationName) == Self.nodeOrganization else {
+      self = .user(name)
+      return
+    }
+    guard name.hasPrefix("node-"), let number = UInt64(name.dropFirst(5)),
+      let since = text(Self.serialNumber).flatMap({ UInt64($0) })
+    else { return nil }
+    self = .node(number, since: since)
+  }
+}

@@ -1,0 +1,18 @@
+/// A certificate or key is unusable. The description includes the remedy.
+package struct CertificateManagementError: Error, Hashable, Sendable, CustomStringConvertible {
+  package let description: String
+
+  package init(_ description: String) { self.description = description }
+
+  static let mismatch = CertificateManagementError("the key does not match the certificate")
+
+  /// Runs `body`, reporting a failure as `context`. Errors from the ASN.1 and TLS libraries are
+  /// dropped, because they describe only library internals.
+  static func withContext<Result>(
+    _ context: String, _ body: () throws -> Result
+  ) throws(CertificateManagementError) -> Result {
+    do { return try body() } catch let error as CertificateManagementError { throw error } catch {
+      throw CertificateManagementError(context)
+    }
+  }
+}

@@ -1,0 +1,79 @@
+package import FoundationEssentials
+internal import X509
+
+/// The parsed contents of a node's certificate and key files.
+struct LoadedCertificates: Equatable, Sendable {
+  /// Nil if the cluster has no CA, in which case peer TLS is unavailable.
+  let node: CertificateKeyPair?
+  /// The server certificate presented to clients.
+  let presented: CertificateKeyPair
+  let ca: [Certificate]
+  /// Additional CAs for client certificates, in DER.
+  let userCA: [[UInt8]]
+
+  init(_ options: TLSOptions) throws(CertificateManagementError) {
+    let hasCA = options.directory.hasCA
+    // Read the CA key only to detect unsafe file permissions early.
+    if hasCA { _ = try options.directory.ca() }
+    let node = hasCA ? try options.directory.nodeCertificate() : nil
+    self.node = node
+    ca = hasCA ? try options.directory.trusted() : []
+    userCA =
+      try options.userCA.map { file throws(CertificateManagementError) in
+        try CACertificate.anchors(in: file)
+      } ?? []
+    let custom = try options.files.map { files throws(CertificateManagementError) in
+      try Self.read(files)
+    }
+    guard let presented = custom ?? node else {
+      throw CertificateManagementError(
+        "there is no certificate for this node in \(options.directory.path)")
+    }
+    self.presented = presented
+  }
+
+  fileprivate static func read(_ files: TLSOptions.CertificateFiles)
+    throws(CertificateManagementError)
+    -> CertificateKeyPair
+  {
+    guard let chain = try SecretFile.read(files.certificate, isSecret: false) else {
+      throw CertificateManagementError("\(files.certificate) does not exist")
+    }
+    guard let key = try SecretFile.read(files.key, isSecret: true) else {
+      throw CertificateManagementError("\(files.key) does not exist")
+    }
+    do { return try CertificateKeyPair(chain: chain, key: key) } catch {
+      throw CertificateManagementError("\(files.certificate): \(error)")
+    }
+  }
+
+  var earliestExpiry: Date { min(node?.expiry ?? presented.expiry, presented.expiry) }
+  var caExpiry: Date { ca.map(\.notValidAfter).max() ?? .distantFuture }
+
+  /// The description and expiry of a certificate that expires before `date`, if any.
+  func expiring(before date: Date) -> (String, Date)? {
+    if presented.expiry < date { return ("the server certificate for clients", presented.expiry) }
+    if let node, node.expiry < date { return ("this node's certificate", node.expiry) }
+    return caExpiry < date ? ("the cluster's CA certificate", caExpiry) : nil
+  }
+}
+
+extension TLSOptions {
+  /// Throws unless the operator's own files can be used.
+  package func checkFiles(at now: Date) throws(CertificateManagementError) {
+    if let userCA { _ = try CACertificate.anchors(in: userCA) }
+    guard let files, try LoadedCertificates.read(files).expiry <= now else { return }
+    throw CertificateManagementError("\(files.certificate) has expired: replace it")
+  }
+}
+
+extension CertificateKeyPair: Equatable {
+  package static func == (a: CertificateKeyPair, b: CertificateKeyPair) -> Bool {
+    a.chain == b.chain && a.keyText == b.keyText
+  }
+
+  /// The leaf certificate's subject alternative names.
+  var names: [GeneralName] {
+    (try? chain.first?.extensions.subjectAlternativeNames).map(Array.init) ?? []
+  }
+}

@@ -1,0 +1,90 @@
+/// Which connections of a node are encrypted.
+package struct TLSModes: Hashable, Sendable {
+  package enum Mode: String, CaseIterable, Sendable {
+    case off
+    /// Accepts both plaintext and TLS, while a running cluster migrates.
+    case both
+    case on
+  }
+
+  package var clients: Mode
+  package var members: Mode
+
+  package init(clients: Mode, members: Mode) {
+    self.clients = clients
+    self.members = members
+  }
+
+  package static let off = TLSModes(clients: .off, members: .off)
+  package static let both = TLSModes(clients: .both, members: .both)
+  package static let on = TLSModes(clients: .on, members: .on)
+
+  var text: String { "clients \(clients.rawValue)\nmembers \(members.rawValue)\n" }
+
+  init?(_ text: some StringProtocol) {
+    var modes = TLSModes.off
+    for line in text.split(separator: "\n") {
+      let fields = line.split(separator: " ")
+      guard fields.count == 2, let mode = Mode(rawValue: String(fields[1])) else { return nil }
+      switch fields[0] {
+      case "clients": modes.clients = mode
+      case "members": modes.members = mode
+      case _: return nil
+      }
+    }
+    self = modes
+  }
+}
+
+/// The certificate directory stores the TLS modes, unless the node's configuration overrides them.
+/// Nodes pick up changes within seconds, without a restart.
+extension CertificateDirectory {
+  private var desiredFile: String { path + "/wanted" }
+  private var appliedFile: String { path + "/applied" }
+
+  package func desiredModes() throws(CertificateManagementError) -> TLSModes {
+    // Read first, so that an unreadable directory or a missing CA is not mistaken for TLS being
+    // off.
+    let modes = try modes(in: desiredFile) ?? .off
+    guard hasCA || modes == .off else {
+      throw CertificateManagementError(
+        "\(desiredFile) enables TLS, but \(caFile) is missing: copy it from another node")
+    }
+    return modes
+  }
+
+  package func setDesiredModes(_ modes: TLSModes) throws(CertificateManagementError) {
+    try SecretFile.write(modes.text, to: desiredFile, isSecret: false)
+  }
+
+  /// The running node's TLS modes, and its number of remaining plaintext peer connections.
+  package func appliedModes() throws(CertificateManagementError) -> (modes: TLSModes, plain: Int) {
+    guard let text = try SecretFile.read(appliedFile, isSecret: false),
+      let separator = text.lastIndex(of: " "),
+      let modes = try modes(in: appliedFile, text[..<separator]),
+      let plain = Int(text[text.index(after: separator)...])
+    else { return (.off, 0) }
+    return (modes, plain)
+  }
+
+  /// Publishes the modes in effect for local tools. Does nothing without a CA.
+  package func recordApplied(_ modes: TLSModes, plain: Int) throws(CertificateManagementError) {
+    let text = "\(modes.text) \(plain)"
+    guard hasCA, try SecretFile.read(appliedFile, isSecret: false) != text else { return }
+    try SecretFile.write(text, to: appliedFile, isSecret: false)
+  }
+
+  private func modes(in file: String) throws(CertificateManagementError) -> TLSModes? {
+    guard let text = try SecretFile.read(file, isSecret: false) else { return nil }
+    return try modes(in: file, text[...])
+  }
+
+  private func modes(
+    in file: String, _ text: Substring
+  ) throws(CertificateManagementError) -> TLSModes? {
+    guard let modes = TLSModes(text) else {
+      throw CertificateManagementError("\(file) is corrupt; run kvctl cluster secure to rewrite it")
+    }
+    return modes
+  }
+}

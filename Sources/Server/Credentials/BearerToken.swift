@@ -1,0 +1,59 @@
+internal import BinaryCodec
+internal import JSONText
+
+/// Authenticates a user until it expires or the user's password or permissions change. It is the
+/// base64 encoding of:
+///
+///     version u8 | user, sized | password version u64 | permissions version u64
+///       | expiry u64 | signature
+///
+/// The signing key is derived from the password, so any node can verify a token with the user's
+/// public key and no secret is stored.
+struct BearerToken: Hashable, Sendable {
+  let user: String
+  let passwordVersion: UInt64
+  let permissionsVersion: UInt64
+  /// Milliseconds since 1970.
+  let expiry: UInt64
+
+  private static let version: UInt8 = 1
+  private static let signatureBytes = 64
+
+  private var message: [UInt8] {
+    var writer = ByteWriter()
+    writer.write(Self.version)
+    writer.write(text: user)
+    writer.write(passwordVersion)
+    writer.write(permissionsVersion)
+    writer.write(expiry)
+    return writer.bytes
+  }
+
+  func signed(by key: PasswordDerivedKey) -> String? {
+    let message = message
+    return key.signature(of: message).map {
+      String(decoding: Base64.encoded((message + $0)[...]), as: UTF8.self)
+    }
+  }
+
+  /// Parses a token without verifying its signature.
+  static func read(_ text: Bytes) -> (token: BearerToken, message: [UInt8], signature: [UInt8])? {
+    guard text.count <= Limits.token, let bytes = Base64.decode(text),
+      bytes.count > signatureBytes
+    else { return nil }
+    let message = bytes.dropLast(signatureBytes)
+    var reader = ByteReader(message)
+    guard (try? reader.readUInt8()) == version,
+      let user = try? reader.readText(limit: Limits.token),
+      let passwordVersion = try? reader.readUInt64(),
+      let permissionsVersion = try? reader.readUInt64(), let expiry = try? reader.readUInt64(),
+      (try? reader.finish()) != nil
+    else { return nil }
+    return (
+      BearerToken(
+        user: user, passwordVersion: passwordVersion, permissionsVersion: permissionsVersion,
+        expiry: expiry), Array(message),
+      Array(bytes.suffix(signatureBytes))
+    )
+  }
+}

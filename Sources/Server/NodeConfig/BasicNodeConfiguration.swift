@@ -1,0 +1,84 @@
+package import NetworkTypes
+
+/// The subset of node.yaml with a node's ID, data directory and listen addresses.
+package struct BasicNodeConfiguration: Equatable, Sendable {
+  package static let name = ConfigurationFile.name
+
+  package var id: UInt64
+  /// The data directory, unless it is the one that holds the file.
+  package var data: String?
+  package var client: HostPort
+  package var peer: HostPort
+  /// The virtual IP of a cluster on one machine.
+  package var virtualAddress: HostPort?
+
+  /// The contents of node.yaml for a new node.
+  package var text: String {
+    var text = """
+      # kvnode's configuration; flags and QUOIN_… variables win over it. The data lies beside it.
+      node:
+        id: \(id)
+      listen:
+        client: "\(client)"
+        peer: "\(peer)"
+
+      """
+    if let virtualAddress {
+      text += """
+        vip:
+          address: "\(virtualAddress)"
+          mode: loopback
+
+        """
+    }
+    return text + """
+      profile: lan
+      history:
+        keep: 24h, 1000000
+
+      """
+  }
+
+  /// This node's ID, data directory and addresses.
+  package var values: [(key: ConfigurationKey, value: String)] {
+    [
+      (.nodeID, "\(id)"), (.nodeData, data ?? ""), (.listenClient, "\(client)"),
+      (.listenPeer, "\(peer)"),
+    ]
+  }
+
+  /// Nil if the ID or a listen address is missing or invalid.
+  package init?(_ file: ConfigurationFile) {
+    func address(_ key: ConfigurationKey) -> HostPort? {
+      file[key].flatMap(HostPort.init(setting:))
+    }
+    guard let id = file[.nodeID].flatMap({ UInt64($0) }), let client = address(.listenClient),
+      let peer = address(.listenPeer)
+    else { return nil }
+    // In these modes the address has no port, and the end of an IPv6 address would pass for one.
+    let hasPort = !["interface", "command"].contains(file[.vipMode])
+    self.init(
+      id: id, data: file[.nodeData].flatMap { $0.isEmpty ? nil : $0 }, client: client, peer: peer,
+      virtualAddress: hasPort ? address(.vipAddress) : nil)
+  }
+
+  package init(
+    id: UInt64, data: String? = nil, client: HostPort, peer: HostPort,
+    virtualAddress: HostPort? = nil
+  ) {
+    self.id = id
+    self.data = data
+    self.client = client
+    self.peer = peer
+    self.virtualAddress = virtualAddress
+  }
+}
+
+extension BasicNodeConfiguration {
+  /// A node on a dedicated host, with the standard ports by default.
+  package init(_ id: UInt64, on host: String, clientPort: UInt16 = 7379, peerPort: UInt16 = 7380) {
+    self.init(
+      id: id, client: HostPort(host: host, port: clientPort),
+      peer: HostPort(host: host, port: peerPort))
+  }
+}

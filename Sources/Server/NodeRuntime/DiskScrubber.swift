@@ -1,0 +1,105 @@
+internal import BinaryCodec
+import Glibc
+internal import Logging
+internal import RaftTypes
+internal import Replica
+internal import WriteAheadLog
+
+/// Periodically verifies all snapshots and sealed segments at a limited rate. Corruption in unread
+/// files would otherwise go unnoticed until the last good copy is lost.
+///
+/// Unchecked `Sendable`: only the scrub thread calls it.
+final class DiskScrubber<Files: FileSystem & Sendable>: @unchecked Sendable {
+  private let files: Files
+  private let mailbox: ReplicaMailbox
+  private let log: Logger
+  /// Corrupt records already reported. A repair writes the record elsewhere, so the original stays
+  /// corrupt.
+  private var reported: Set<String> = []
+
+  /// The read rate limit: a tenth of the speed of the slowest supported disk.
+  private static var bytesPerSecond: Int { 8 << 20 }
+  /// Seconds between passes, so that corruption is reported within an hour.
+  private static var passInterval: Int { 600 }
+  /// Microseconds between two checks whether to stop.
+  private static var pollInterval: UInt32 { 100_000 }
+
+  init(files: Files, mailbox: ReplicaMailbox, log: Logger) {
+    self.files = files
+    self.mailbox = mailbox
+    self.log = log
+  }
+
+  /// Scrubs until told to stop.
+  func run(until isStopping: () -> Bool) {
+    BackgroundPriority.apply()
+    while pause(seconds: Self.passInterval, isStopping) {
+      scrubOnce { bytes in self.pause(bytes: bytes, isStopping) }
+    }
+  }
+
+  /// Verifies every file once.
+  /// - Parameter shouldContinue: Called with the number of bytes read. Returning false ends the
+  ///   pass.
+  func scrubOnce(_ shouldContinue: (Int) -> Bool) {
+    do throws(LogError) {
+      for position in try Scrub(files).snapshots() {
+        guard scrubSnapshot(position, shouldContinue) else { return }
+      }
+      for sequence in try Scrub(files).sealedSegments() {
+        guard scrubSegment(sequence, shouldContinue) else { return }
+      }
+    } catch {
+      log.debug("cannot scrub the data directory: \(error)")
+    }
+  }
+
+  private func scrubSnapshot(_ position: LogPosition, _ shouldContinue: (Int) -> Bool) -> Bool {
+    do throws(LogError) {
+      var reader = try SnapshotReader(files, snapshot: position)
+      while let chunk = try reader.next() {
+        guard shouldContinue(chunk.count) else { return false }
+      }
+      if !(try reader.hasBothHeaders()) { mailbox.post([.snapshotDamaged(position)]) }
+    } catch {
+      if case .damaged = error { mailbox.post([.snapshotDamaged(position)]) }
+    }
+    return true
+  }
+
+  private func scrubSegment(_ sequence: UInt64, _ shouldContinue: (Int) -> Bool) -> Bool {
+    var size = 0
+    do throws(LogError) {
+      let found = try Scrub(files).rottenRecords(inSegment: sequence)
+      size = found.size
+      for record in found.records {
+        guard reported.insert("\(record.path)@\(record.offset)").inserted else { continue }
+        log.warning("\(record.path): the record at byte \(record.offset) is corrupt")
+        mailbox.post([.recordDamaged(first: record.first, last: record.last)])
+      }
+    } catch {
+      // The segment was recycled, or has damage beyond record bodies, which the next startup
+      // reports.
+      log.debug("segment \(sequence): \(error)")
+    }
+    return shouldContinue(size)
+  }
+
+  private func pause(bytes: Int, _ isStopping: () -> Bool) -> Bool {
+    pause(microseconds: bytes * 1_000_000 / Self.bytesPerSecond, isStopping)
+  }
+
+  private func pause(seconds: Int, _ isStopping: () -> Bool) -> Bool {
+    pause(microseconds: seconds * 1_000_000, isStopping)
+  }
+
+  private func pause(microseconds: Int, _ isStopping: () -> Bool) -> Bool {
+    var remaining = microseconds
+    while remaining > 0 {
+      if isStopping() { return false }
+      usleep(min(UInt32(clamping: remaining), Self.pollInterval))
+      remaining -= Int(Self.pollInterval)
+    }
+    return !isStopping()
+  }
+}

@@ -1,0 +1,49 @@
+internal import Determinism
+import Glibc
+internal import Replica
+
+/// Background threads that work on views and copies of the store, off the event loop.
+package final class StoreJobWorkers: Sendable {
+  /// Runs long reads, pausing after each so that a paginating client does not starve writes of CPU.
+  private let scans: WorkerThread<StoreJob>
+  /// Applies large entries, which block all later writes.
+  private let entries: WorkerThread<StoreJob>
+  private let jobs: WorkerThread<@Sendable () -> Void>
+
+  /// The pause after a scan, as a multiple of its duration.
+  private static let pauseFactor: UInt64 = 3
+  /// The longest pause in microseconds, so that the next reader does not wait long.
+  private static let pauseCap: UInt64 = 50_000
+
+  package init(_ mailbox: ReplicaMailbox) {
+    scans = WorkerThread("scans") { scans, _ in
+      BackgroundPriority.apply()
+      for scan in scans {
+        let startTime = BootClock.now()
+        mailbox.post([scan.run(at: startTime)])
+        let work = BootClock.now().since(startTime).nanoseconds / 1000
+        usleep(UInt32(clamping: min(work * Self.pauseFactor, Self.pauseCap)))
+      }
+    }
+    entries = WorkerThread("large-entries") { scans, _ in
+      for scan in scans { mailbox.post([scan.run(at: BootClock.now())]) }
+    }
+    jobs = WorkerThread("responses") { jobs, _ in
+      for job in jobs { job() }
+    }
+  }
+
+  func submit(_ work: [StoreJob]) {
+    for scan in work { (scan.isUrgent ? entries : scans).submit([scan]) }
+  }
+
+  /// Runs one step of building a large response. Ignored after `stop`.
+  package func run(_ job: @escaping @Sendable () -> Void) { jobs.submit([job]) }
+
+  /// Stops the threads after their queued work, without waiting for them.
+  package func stop() {
+    scans.stop()
+    entries.stop()
+    jobs.stop()
+  }
+}

@@ -1,0 +1,28 @@
+package import Determinism
+
+/// Exponential backoff with jitter, so that nodes that lost the same peer do not reconnect in
+/// lockstep.
+package struct ExponentialBackoff: Sendable {
+  private let minDelay: TimeSpan
+  private let maxDelay: TimeSpan
+  private var current: TimeSpan
+
+  package init(from minDelay: TimeSpan, to maxDelay: TimeSpan) {
+    self.minDelay = minDelay
+    self.maxDelay = maxDelay
+    current = minDelay
+  }
+
+  /// A random delay between half and all of the current interval, which then doubles.
+  package mutating func next(_ random: inout SeededRandom) -> TimeSpan {
+    let delay = random.span(from: current / 2, to: current)
+    current = min(maxDelay, current * 2)
+    return delay
+  }
+
+  /// Returns to the minimum delay after a success.
+  package mutating func reset() { current = minDelay }
+
+  /// Used after a rejection that only an operator can resolve.
+  package mutating func useMaxDelay() { current = maxDelay }
+}

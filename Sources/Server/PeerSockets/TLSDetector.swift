@@ -1,0 +1,43 @@
+internal import NIOCore
+
+/// Inspects the first bytes of an accepted connection, inserts a TLS handler if needed, and then
+/// removes itself.
+final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
+  typealias InboundIn = ByteBuffer
+  typealias InboundOut = ByteBuffer
+
+  private let security: any PeerSecurity
+  private let connection: IncomingPeerHandler
+  private var bytes = ByteBuffer()
+
+  init(_ security: any PeerSecurity, _ connection: IncomingPeerHandler) {
+    self.security = security
+    self.connection = connection
+  }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    var chunk = unwrapInboundIn(data)
+    bytes.writeBuffer(&chunk)
+    guard bytes.readableBytes >= 3 else { return }
+    let pipeline = context.pipeline.syncOperations
+    if Self.isEncrypted(bytes.readableBytesView) {
+      do {
+        try pipeline.addHandler(try security.makeServerHandler(), position: .after(self))
+        connection.isEncrypted = true
+      } catch {
+        return connection.reject("cannot start TLS: \(error.shortDescription)")
+      }
+    } else if !security.allowsPlaintext {
+      return connection.reject(
+        "the peer does not use TLS, but tls.members is on here; rejoin it with kvctl setup --join")
+    }
+    context.fireChannelRead(wrapInboundOut(bytes))
+    pipeline.removeHandler(context: context, promise: nil)
+  }
+
+  /// Matches a TLS handshake record (RFC 8446, section 5.1). Read as a plaintext hello, these bytes
+  /// would be a length above the handshake limit.
+  private static func isEncrypted(_ bytes: ByteBufferView) -> Bool {
+    bytes.starts(with: [22, 3]) && bytes.dropFirst(2).first.map { $0 > 0 && $0 <= 4 } ?? false
+  }
+}

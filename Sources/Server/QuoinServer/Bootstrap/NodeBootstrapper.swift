@@ -1,0 +1,293 @@
+import AdminSupport
+import Backups
+import BinaryCodec
+import Certificates
+import ClientProtocol
+import ClusterBootstrap
+import Determinism
+import Foundation
+import KeyValueClient
+import KeyValueStore
+import Logging
+import NetworkTypes
+import NodeConfig
+import PosixStorage
+import RaftTypes
+import Replica
+import WriteAheadLog
+
+/// Gets a replica into its cluster without an operator: founds the cluster together with the other
+/// founders, or asks a running cluster to add the replica (decision 66).
+struct NodeBootstrapper: Sendable {
+  private let replicas: ReplicaSet
+  private let files: PosixFileSystem
+  private let backups: BackupSettings?
+  private let log: Logger
+
+  private static let pollInterval = Duration.milliseconds(250)
+  private static let timeout = Duration.seconds(2)
+
+  init(_ replicas: ReplicaSet, _ files: PosixFileSystem, backups: BackupSettings?, log: Logger) {
+    (self.replicas, self.files, self.backups, self.log) = (replicas, files, backups, log)
+  }
+
+  private var directory: CertificateDirectory { CertificateDirectory(in: files.root) }
+
+  /// Issues certificates for an empty volume. A volume with data keeps its CA, which may have been
+  /// rotated, and starts even if the secret is invalid.
+  func installCertificates() throws {
+    guard try !Paths.exists(files.root + "/identity") else { return checkSecret() }
+    let ca = try replicas.secret.loadCA()
+    if replicas.isFounder { _ = try replicas.secret.rootPassword() }
+    try directory.provision(
+      with: ca, for: BasicNodeConfiguration(replicas.id.number, on: replicas.host),
+      since: CertificateDirectory.unknownMembership)
+  }
+
+  private func hasCAOfSecret() throws -> Bool {
+    try replicas.secret.loadCA().fingerprint == directory.ca()?.fingerprint
+  }
+
+  private func checkSecret() {
+    do {
+      guard try !hasCAOfSecret() else { return }
+      log.warning(
+        """
+        cluster.secret does not contain this cluster's CA, so a replica with an empty volume \
+        cannot rejoin: update the secret with the CA from kvctl ca export
+        """
+      )
+    } catch {
+      log.warning("a replica with an empty volume cannot rejoin: \(error)")
+    }
+  }
+
+  /// The bootstrap state machine for an unformatted directory, or nil if this replica is not a
+  /// founder.
+  func founder(newDisk: DiskIncarnation) throws -> ClusterFounder? {
+    guard replicas.isFounder else { return nil }
+    return try ClusterFounder(
+      replicas.id, among: replicas.founders, restores: replicas.backup != nil, on: files,
+      newDisk: newDisk)
+  }
+
+  /// Polls the other founders until there is something to store.
+  func nextStep(of founder: ClusterFounder) async throws -> NodeExitReason {
+    var reported: String?
+    while true {
+      var found = await poll(replicas.founders)
+      // Poll the additional replicas only if all founders responded; otherwise no cluster is
+      // created anyway.
+      if found.notes.isEmpty { found.add(await poll(replicas.successors)) }
+      let earlierBackups = earlierBackups()
+      let reason: String
+      switch founder.action(after: found.responses, hasBackups: earlierBackups != nil) {
+      case .propose(let membership): return .commit(founder, try proposal(for: membership))
+      case .commit(let proposal): return .commit(founder, proposal)
+      case .found(let proposal):
+        if !found.notes.isEmpty {
+          log.notice("assuming that these replicas have no data: \(found.list(found.notes.keys))")
+        }
+        guard proposal.command == nil, let path = replicas.backup else {
+          return .found(founder, proposal)
+        }
+        log.notice("restoring \(path)")
+        return .restore(try await read(path), proposal.membership)
+      case .join(let cluster):
+        reason =
+          "cluster \(cluster) exists; its leader will admit this empty volume once a quorum is up"
+      case .mismatch:
+        reason =
+          """
+          cannot bootstrap the cluster: cluster.founders or the ports differ from those of \
+          node 1; use the same settings on all replicas
+          """
+      case .needsRestore:
+        reason =
+          """
+          not founding an empty cluster, because \(earlierBackups ?? ""). Start the replicas that \
+          still have data, or set cluster.restore. To start empty, set backup.to to a new directory
+          """
+      case .wait(let nodes):
+        let areFounders = nodes.allSatisfy { $0.number <= replicas.founders.count }
+        let subject = areFounders ? "all initial members" : "replicas that may have data"
+        let isRejected = nodes.contains { found.responses[$0] == .inconclusive }
+        reason =
+          "waiting for \(subject): \(found.list(nodes))"
+          + (isRejected
+            ? "; check that all replicas have the same cluster.secret and correct clocks" : "")
+      }
+      if reason != reported { log.notice("\(reason)") }
+      reported = reason
+      try await Task.sleep(for: Self.pollInterval)
+    }
+  }
+
+  /// Why the backup directory suggests that there has been a cluster; nil if it does not.
+  private func earlierBackups() -> String? {
+    guard let directory = backups?.directory else { return nil }
+    do throws(FileSystemError) {
+      let names = try PosixFileSystem(root: directory, access: .readOnly).list("")
+      return names.compactMap(BackupFile.init(name:)).max { $0.createdAt < $1.createdAt }
+        .map { "\(directory) has backups of cluster \($0.cluster)" }
+    } catch {
+      if case .notFound = error { return nil }
+      return "\(directory) may have backups, but cannot be read (\(error))"
+    }
+  }
+
+  private func read(_ path: String) async throws -> BackedUpState {
+    let state: BackedUpState
+    do {
+      state = try await BackedUpState(
+        from: path, at: nil, monitor: LoggingProgressMonitor(log: log))
+    } catch {
+      throw StartError.unusable("cluster.restore", reason: "\(error)")
+    }
+    if !state.store.asksWhoCalls {
+      log.warning(
+        "authentication is disabled because it was disabled in the backup; see kvctl auth enable")
+    }
+    if let warning = BackedUpState.offSiteWarning(
+      directory: backups?.directory, command: backups?.command)
+    {
+      log.warning("\(warning)")
+    }
+    return state
+  }
+
+  private func proposal(for membership: Membership) throws -> FoundingProposal {
+    FoundingProposal(
+      cluster: ClusterID(.random(in: .min ... .max), epoch: 1), membership: membership,
+      time: LogTime(milliseconds: UInt64(max(0, Date().timeIntervalSince1970) * 1000)),
+      level: .newest,
+      command: try replicas.backup == nil
+        ? RootPassword.enablingCommand(replicas.secret.rootPassword()) : nil)
+  }
+
+  /// The outcome of asking some replicas. Not a tuple of ID and `Result`: Swift 6.3.1's optimizer
+  /// zeroes the ID when a child task returns such a tuple from both branches of a do-catch.
+  private struct PollResult: Sendable {
+    var responses = SortedMap<NodeID, ClusterFounder.Response>()
+    /// Diagnostics for replicas that responded as neither a founder nor a member.
+    var notes = SortedMap<NodeID, String>()
+
+    mutating func add(_ other: PollResult) {
+      for (node, response) in other.responses { responses[node] = response }
+      for (node, note) in other.notes { notes[node] = note }
+    }
+
+    func list(_ nodes: some Sequence<NodeID>) -> String {
+      nodes.map { notes[$0] ?? "node \($0.number) has not committed" }.joined(separator: "; ")
+    }
+  }
+
+  private func poll(_ members: [MemberEndpoints]) async -> PollResult {
+    await withTaskGroup(of: PollResult.self) { group in
+      for member in members where member.id != replicas.id { group.addTask { await poll(member) } }
+      return await group.reduce(into: PollResult()) { $0.add($1) }
+    }
+  }
+
+  private func poll(_ member: MemberEndpoints) async -> PollResult {
+    let isFounder = member.id.number <= replicas.founders.count
+    let liveness = await probe(member, triesPeerPort: !isFounder)
+    var poll = PollResult()
+    var note: String? = "\(liveness)"
+    switch liveness {
+    case .absent: break
+    case .alive, .unknown: poll.responses[member.id] = .inconclusive
+    case .node(let node) where isFounder && node.id != member.id:
+      note = "is node \(node.id.number): cluster.founders must be the same on all replicas"
+    case .node(let node):
+      if let cluster = node.cluster {
+        (poll.responses[member.id], note) = (.member(of: cluster), nil)
+      } else if isFounder, let encoded = node.founding {
+        do throws(BinaryDecodingError) {
+          (poll.responses[member.id], note) = (.empty(try FoundingState(decoding: encoded)), nil)
+        } catch {
+          note = "reports an invalid state (\(error)): run the same version on all replicas"
+        }
+      } else if isFounder {
+        note = "is not an initial member (cluster.founders)"
+      }
+    }
+    poll.notes[member.id] = note.map { "node \(member.id.number) at \(member.clientAddress) \($0)" }
+    return poll
+  }
+
+  private func probe(_ member: MemberEndpoints, triesPeerPort: Bool) async -> LivenessProbeResult {
+    do {
+      let client = try client(of: [member])
+      guard let endpoint = client.configuration.endpoints.first else {
+        return .unknown("its address is not host:port")
+      }
+      return await client.probe(endpoint, peer: triesPeerPort ? .init(member.peerAddress) : nil)
+    } catch {
+      return .unknown("\(error)")
+    }
+  }
+
+  /// The error message without its remedy, which is meant for kvctl users.
+  private static func cause(of error: any Error) -> String {
+    guard let error = error as? ClientError else { return "\(error)" }
+    guard error.cause != .tlsRejected else {
+      return "TLS failed; check that all replicas have the same cluster.secret and correct clocks"
+    }
+    return String(error.message.prefix { $0 != ";" })
+  }
+
+  /// Adds this replica as a voter if a running cluster lacks it, and returns once it is a member.
+  /// If removed later, it stays removed until its next start.
+  /// - Parameter identity: returns the node's current disk and cluster.
+  func enroll(_ identity: @Sendable () -> (disk: DiskIncarnation, cluster: ClusterID?)?) async {
+    let others = replicas.founders.filter { $0.id != replicas.id }
+    var reported: String?
+    while !others.isEmpty, (try? await Task.sleep(for: Self.pollInterval * 2)) != nil {
+      guard let (disk, own) = identity() else { continue }
+      // The operator may have corrected the secret. The node reloads its certificates by itself.
+      if own == nil, (try? hasCAOfSecret()) == false { try? installCertificates() }
+      do {
+        let cluster = try client(of: others)
+        defer { cluster.close() }
+        let view = try await cluster.members()
+        guard view.leader != nil, view.isCommitted else { continue }
+        if let member = view[replicas.id] {
+          if member.disk == disk, [.voter, .learner].contains(member.standing) { return }
+          continue
+        }
+        let running = try await cluster.status().cluster
+        guard own ?? running == running else {
+          throw CommandFailure(
+            "this volume contains data of cluster \(own ?? running), but the initial members "
+              + "belong to cluster \(running). If they lost their volumes and founded a new "
+              + "cluster, this volume may be the only copy of your data: keep it, and see "
+              + "\"Two clusters\" in CONTAINERS.md"
+          )
+        }
+        log.notice("joining cluster \(running)")
+        try await cluster.addMember(replicas.own, on: disk, as: .voter)
+      } catch {
+        let reason = Self.cause(of: error)
+        // A founder reports its own progress, and a member needs no other founder to be up.
+        guard reason != reported, !replicas.isFounder || error is CommandFailure else { continue }
+        reported = reason
+        log.notice("cannot join the cluster yet: \(reason)")
+      }
+    }
+  }
+
+  /// A client with a root certificate issued from the CA key, which proves possession of the
+  /// secret.
+  private func client(of members: [MemberEndpoints]) throws -> KeyValueClient {
+    var settings = ClientConfiguration(
+      endpoints: members.compactMap { .init("https://" + $0.clientAddress) }, deadline: Self.timeout
+    )
+    let root = try directory.ca()?.issue(to: .user("root"), at: Date(), validity: 3600)
+    settings.encryption = .init(
+      authority: try SecretFile.read(directory.caFile, isSecret: false),
+      certificate: try root?.chainText, key: root?.keyText)
+    settings.encryption.serverName = CertificateAuthority.clusterName
+    return KeyValueClient(settings)
+  }
+}

@@ -1,0 +1,99 @@
+import ChildProcesses
+import NIOCore
+
+/// Decides when `backup.command` runs: one run at a time, until one that began after the last
+/// change of the directory has succeeded.
+struct BackupCommandRunner {
+  /// Counts the changes of the backup directory.
+  struct Version: Equatable {
+    var files = 0
+    var heartbeats = 0
+  }
+
+  /// Why the last run failed, or nil if it succeeded.
+  private(set) var failure: String?
+
+  private let program: String
+  private let directory: String
+  private var running: (process: ChildProcess, version: Version, deadline: NIODeadline)?
+  private var copied = Version()
+  private var lastRunEnd = NIODeadline.distantPast
+  /// The delay before a run if only the heartbeat file changed. It doubles while the cluster is
+  /// idle, to avoid needless runs of an expensive command.
+  private var idleDelay = Self.baseDelay
+  /// Runs that may still be started; nil until the node stops.
+  private var attemptsLeft: Int?
+
+  private static let baseDelay = TimeAmount.seconds(5)
+  private static let timeout = TimeAmount.hours(1)
+
+  init(_ program: String, directory: String) {
+    self.program = program
+    self.directory = directory
+  }
+
+  var isRunning: Bool { running != nil }
+
+  /// Collects a run that has ended, and starts one if it is due.
+  mutating func poll(_ version: Version, now: NIODeadline) {
+    collect(now)
+    guard !isRunning, version != copied, attemptsLeft != 0, now >= due(version) else { return }
+    attemptsLeft? -= 1
+    do throws(SpawnError) {
+      running = (
+        try ChildProcess(ProcessInvocation([program, directory]), as: .task), version,
+        now + Self.timeout
+      )
+    } catch {
+      (failure, lastRunEnd) = (error.description, now)
+    }
+  }
+
+  /// Called at shutdown with the final `version`. An older run gets one second to finish, leaving
+  /// the remaining time for a complete copy.
+  mutating func beginShutdown(_ version: Version, now: NIODeadline) {
+    attemptsLeft = 3
+    if let run = running, run.version != version {
+      running?.deadline = min(run.deadline, now + .seconds(1))
+    }
+  }
+
+  /// After `beginShutdown`, whether the final copy succeeded or ran out of attempts.
+  func isFinished(_ version: Version) -> Bool {
+    !isRunning && (copied == version || attemptsLeft == 0)
+  }
+
+  /// Kills any run in progress.
+  /// - Returns: why `version` was not copied, or nil if it was.
+  mutating func abandon(_ version: Version) -> String? {
+    guard let run = running else {
+      return copied == version
+        ? nil : failure ?? "there was no time to run backup.command before the node shut down"
+    }
+    run.process.kill()
+    running = nil
+    return "\(program) did not finish in time and was killed, because the node is shutting down"
+  }
+
+  private func due(_ version: Version) -> NIODeadline {
+    if attemptsLeft != nil { return failure == nil ? lastRunEnd : lastRunEnd + .milliseconds(500) }
+    if failure != nil { return lastRunEnd + Self.baseDelay * 2 }
+    return version.files == copied.files ? lastRunEnd + idleDelay : lastRunEnd
+  }
+
+  private mutating func collect(_ now: NIODeadline) {
+    guard let run = running else { return }
+    switch run.process.exitStatus().map({ $0 == .exited(0) }) {
+    case true?:
+      idleDelay =
+        run.version.files == copied.files ? min(idleDelay * 2, Self.timeout) : Self.baseDelay
+      (copied, failure) = (run.version, nil)
+    case false?: failure = "\(program) did not exit with status 0"
+    case nil:
+      guard now >= run.deadline else { return }
+      run.process.kill()
+      if attemptsLeft == nil { failure = "\(program) took more than an hour and was killed" }
+    }
+    (running, lastRunEnd) = (nil, now)
+  }
+}

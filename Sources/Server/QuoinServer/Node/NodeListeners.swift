@@ -1,0 +1,57 @@
+import HTTPAPI
+import Logging
+import NIOCore
+import NetworkTypes
+import PeerSockets
+
+/// Binds a node's peer listener, then its client listener.
+enum NodeListeners {
+  /// Fails with a `StartError` that names the setting whose address cannot be bound.
+  static func start(
+    _ hub: PeerHub, _ server: HTTPServer, _ configuration: NodeConfiguration,
+    on loop: any EventLoop, log: Logger
+  ) -> EventLoopFuture<Void> {
+    let (peer, client) = (configuration.peer, configuration.client)
+    guard let peerAddress = PeerAddress(peer.description) else {
+      return loop.makeFailedFuture(StartError.badAddress("listen.peer", peer))
+    }
+    let peers = hub.listen(on: peerAddress).flatMapErrorThrowing {
+      throw StartError.bind("listen.peer", peer, $0)
+    }
+    return peers.assumeIsolated().flatMap { bound -> EventLoopFuture<SocketAddress> in
+      warn("listen.peer", peer, at: bound, log)
+      do {
+        let address = try SocketAddress.makeAddressResolvingHost(client.host, port: client.port)
+        return server.listen(on: address).flatMapErrorThrowing {
+          throw StartError.bind("listen.client", client, $0)
+        }
+      } catch {
+        return loop.makeFailedFuture(StartError.badAddress("listen.client", client))
+      }
+    }.map { bound in
+      warn("listen.client", client, at: bound, log)
+      server.start()
+    }.nonisolated()
+  }
+
+  /// Installers often map the host name to a loopback address in /etc/hosts. A listener on that
+  /// name is unreachable from other hosts.
+  private static func warn(
+    _ key: String, _ endpoint: Endpoint, at bound: SocketAddress?, _ log: Logger
+  ) {
+    guard let hint = loopbackHint(endpoint, at: bound?.ipAddress.flatMap { IPAddress($0) }) else {
+      return
+    }
+    log.warning("\(key): \(hint)")
+  }
+
+  /// A warning if a host name other than localhost resolved to a loopback address.
+  static func loopbackHint(_ endpoint: Endpoint, at address: IPAddress?) -> String? {
+    guard let address, address.isLoopback, IPAddress(endpoint.host) == nil,
+      !endpoint.host.contains("localhost")
+    else { return nil }
+    return
+      "\(endpoint.host) resolves to \(address) on this machine, which other machines cannot "
+      + "reach: use its network address, or correct /etc/hosts"
+  }
+}

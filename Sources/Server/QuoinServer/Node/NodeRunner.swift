@@ -1,0 +1,325 @@
+import CProcess
+import ClusterBootstrap
+import Determinism
+import Glibc
+import HTTPAPI
+import KeyValueStore
+import Logging
+import NIOConcurrencyHelpers
+import NIOCore
+import NIOPosix
+import NodeRuntime
+import PeerSockets
+import PosixStorage
+import RaftTypes
+import Replica
+import WriteAheadLog
+
+/// Runs a node on its data directory: lock, recover, serve, hand over, release.
+///
+/// The node is rebuilt when an empty disk joins a cluster, or a disk turns out to be an old copy.
+final class NodeRunner: Sendable {
+  private struct State {
+    var lock: DirectoryLock?
+    /// The running node and the future of its exit reason.
+    var current: (node: NIOLoopBound<any RunningNode>, ending: EventLoopFuture<NodeExitReason>)?
+    var isStopRequested = false
+    var identity: (disk: DiskIncarnation, cluster: ClusterID?)?
+  }
+
+  let loop: any EventLoop
+  private let configuration: NodeConfiguration
+  private let log: Logger
+  private let files: PosixFileSystem
+  private let bootstrap: NodeBootstrapper?
+  private let group: MultiThreadedEventLoopGroup
+  private let workers = WorkerGroup()
+  /// The process exits with the node, so threads are not waited for: the exit ends them sooner.
+  private let ownsProcess: Bool
+  private let state = NIOLockedValueBox(State())
+
+  init(_ configuration: NodeConfiguration, log: Logger, ownsProcess: Bool) {
+    let monitor = EventLoopMonitor()
+    group = MultiThreadedEventLoopGroup(numberOfThreads: 1, metricsDelegate: monitor)
+    var monitored = configuration
+    monitored.processMetrics = { page in
+      configuration.processMetrics?(&page)
+      monitor.write(to: &page)
+    }
+    self.configuration = monitored
+    self.log = log
+    self.ownsProcess = ownsProcess
+    files = PosixFileSystem(root: configuration.data)
+    bootstrap = configuration.replicas.map { [files] in
+      NodeBootstrapper($0, files, backups: configuration.backups, log: log)
+    }
+    loop = group.next()
+  }
+
+  /// Returns once the node listens. The task ends when it has stopped and released everything.
+  func start() async throws -> Task<Void, any Error> {
+    let security: NIOLoopBound<NodeTLSManager>
+    do {
+      try await Self.blocking { try self.lockDirectory() }
+      security = try await loop.submit { try self.startOnLoop() }.get()
+      try await launch(security)
+    } catch {
+      try? await release()
+      throw error
+    }
+    return Task {
+      let enrollment = Task { await bootstrap?.enroll { state.withLockedValue(\.identity) } }
+      defer { enrollment.cancel() }
+      do {
+        while true {
+          let ending = try await waitForExit()
+          guard try await Self.blocking({ try self.prepare(after: ending) }) else { break }
+          try await launch(security)
+        }
+      } catch {
+        try? await release()
+        throw error
+      }
+      try await release()
+    }
+  }
+
+  /// Begins a clean stop.
+  func requestStop() {
+    state.withLockedValue { state in
+      guard !state.isStopRequested else { return }
+      state.isStopRequested = true
+      if let node = state.current?.node { loop.execute { node.value.stop() } }
+    }
+  }
+
+  private func lockDirectory() throws {
+    try StartError.withContext("the data directory \(configuration.data)") { try files.makeRoot() }
+    let lock = try DirectoryLock(directory: configuration.data, birth: process_birth_of)
+    state.withLockedValue { $0.lock = lock }
+    if lock.isCopied { warnOfCopy() }
+    try StartError.withContext("cluster.secret") { try bootstrap?.installCertificates() }
+    if let file = configuration.auditFile { try AuditLog.check(file) }
+  }
+
+  private func startOnLoop() throws -> NIOLoopBound<NodeTLSManager> {
+    // This thread writes to all sockets. A peer that hangs up must not kill the process, whatever
+    // handler that has for SIGPIPE.
+    var signals = sigset_t()
+    sigemptyset(&signals)
+    sigaddset(&signals, SIGPIPE)
+    pthread_sigmask(SIG_BLOCK, &signals, nil)
+    let security = try StartError.withContext("TLS") {
+      try NodeTLSManager(configuration.security, on: loop, log: log)
+    }
+    security.warn(configuration)
+    security.start()
+    return NIOLoopBound(security, eventLoop: loop)
+  }
+
+  /// Builds the node from its directory and binds its addresses.
+  private func launch(_ security: NIOLoopBound<NodeTLSManager>) async throws {
+    let ended = loop.makePromise(of: NodeExitReason.self)
+    var built: NIOLoopBound<any RunningNode>?
+    do {
+      let node = try await build(security, ended: ended)
+      built = node
+      try await loop.flatSubmit { node.value.listen() }.get()
+      state.withLockedValue { state in
+        state.current = (node, ended.futureResult)
+        if state.isStopRequested { loop.execute { node.value.stop() } }
+      }
+    } catch {
+      ended.succeed(.stopped)
+      if let built, !ownsProcess { try? await close(built) }
+      throw error
+    }
+  }
+
+  private func waitForExit() async throws -> NodeExitReason {
+    guard let (node, ending) = state.withLockedValue({ $0.current }) else { return .stopped }
+    let result = await withCheckedContinuation { waiter in
+      ending.whenComplete { waiter.resume(returning: $0) }
+    }
+    let isStopping = state.withLockedValue { state in
+      state.current = nil
+      return state.isStopRequested
+    }
+    switch result {
+    case .success: try await close(node)
+    // Closing a node that is stopping writes a snapshot, which a failed log may not reach.
+    case .failure: if !ownsProcess, !isStopping { try? await close(node) }
+    }
+    return try result.get()
+  }
+
+  private func close(_ node: NIOLoopBound<any RunningNode>) async throws {
+    try await loop.flatSubmit { node.value.close() }.get()
+  }
+
+  /// The workers go first, because they post to the loop and write to the directory.
+  private func release() async throws {
+    if !ownsProcess { await workers.stop() }
+    defer { state.withLockedValue { $0.lock = nil } }
+    try await group.shutdownGracefully()
+  }
+
+  /// Runs disk I/O outside the threads that all tasks of the process share.
+  private static func blocking<Result: Sendable>(
+    _ body: @escaping @Sendable () throws -> Result
+  ) async throws -> Result {
+    try await NIOThreadPool.singleton.runIfActive(body)
+  }
+
+  // Only a leader that saw the original's acknowledgements can detect what a copy lacks (decision
+  // 20).
+  private func warnOfCopy() {
+    log.error(
+      """
+      the data directory \(configuration.data) was copied to this location. If the node kept \
+      running after the copy was made, the copy lacks acknowledged writes, and they may be \
+      lost: if the other nodes have a quorum, stop this node, move the directory aside and start \
+      it again to resynchronize it. If all nodes were stopped during the copy, no action is needed
+      """
+    )
+  }
+
+  /// Prepares the directory for rebuilding the node; false if the node has stopped.
+  private func prepare(after ending: NodeExitReason) throws -> Bool {
+    try StartError.withContext("the data directory \(configuration.data)") {
+      switch ending {
+      case .stopped: return false
+      case .admitted(let cluster, let disk):
+        try WriteAheadLog.format(
+          files, DiskIdentity(cluster: cluster, node: configuration.id, incarnation: disk),
+          genesis: nil)
+      case .staleDisk: try WriteAheadLog.forgetPromises(files)
+      case .commit(var founder, let proposal): try founder.commit(to: proposal, on: files)
+      case .found(let founder, let proposal):
+        log.notice("all initial members have committed to cluster \(proposal.cluster)")
+        try founder.found(proposal, on: files)
+      case .restore(let state, let membership):
+        guard let own = membership.members[configuration.id] else { break }
+        try state.format(files, as: own, among: membership)
+      }
+      return true
+    }
+  }
+
+  /// A function of its own, so that the recovered state is freed when it returns. Otherwise all
+  /// that it shares with the current state would stay in memory, whatever is compacted.
+  private func build(
+    _ security: NIOLoopBound<NodeTLSManager>, ended: EventLoopPromise<NodeExitReason>
+  ) async throws -> NIOLoopBound<any RunningNode> {
+    let disk = try await Self.blocking { try self.recover() }
+    let newIncarnation = DiskIncarnation(.random(in: .min ... .max))
+    let founder = try await Self.blocking {
+      try StartError.withContext("the data directory \(self.configuration.data)") {
+        () -> ClusterFounder? in
+        if disk == nil { return try self.bootstrap?.founder(newDisk: newIncarnation) }
+        // If the directory is emptied later, it must not reuse this disk incarnation.
+        try FoundingFile.remove(from: self.files)
+        return nil
+      }
+    }
+    let incarnation = disk?.recovery.identity.incarnation ?? founder?.state.disk ?? newIncarnation
+    state.withLockedValue { $0.identity = (incarnation, disk?.recovery.identity.cluster) }
+    return try await loop.submit { [configuration, loop, log, workers, bootstrap] in
+      let node = try workers.collect { () -> any RunningNode in
+        if let disk {
+          return try Node(
+            configuration, disk, on: loop, ended: ended, security: security.value, log: log)
+        }
+        let waiting = UninitializedNode(
+          configuration, as: incarnation, on: loop, ended: ended, security: security.value, log: log
+        )
+        if let founder, let bootstrap { waiting.participate(as: founder, in: bootstrap) }
+        return waiting
+      }
+      return NIOLoopBound(node, eventLoop: loop)
+    }.get()
+  }
+
+  /// Reads the snapshot and the log; nil if the directory is empty.
+  private func recover() throws -> RecoveredDisk? {
+    // The directory is locked, so every earlier node on it has ended.
+    let startTime = BootClock.now()
+    var random = SystemRandomNumberGenerator()
+    var state: Result<Store, SnapshotError>?
+    let openResult = try WriteAheadLog.open(
+      files, renewal: DiskIncarnation(random.next())
+    ) { reader throws(LogError) in
+      state = try SnapshotLoader.read(&reader)
+    }
+    switch openResult {
+    case .unformatted: return nil
+    case .opened(let wal, let recovery):
+      guard recovery.identity.node == configuration.id else {
+        throw StartError.otherNode(
+          configuration.data, holds: recovery.identity.node, wanted: configuration.id)
+      }
+      for note in recovery.notes { log.warning("recovery: \(note.message)") }
+      if !files.passesPageCache("lock") {
+        log.warning(
+          """
+          the file system of \(configuration.data) does not support O_DIRECT, so writes are \
+          slower; ext4 and XFS support it
+          """)
+      }
+      let store =
+        try recovery.snapshot.map { snapshot in
+          try StartError.withContext("the snapshot \(snapshot.path)") { try state?.get() }
+        } ?? nil
+      let shutdown = try CleanShutdownRecord.take(from: files)
+      // The original may have run again after the copy was made.
+      let isCopy = self.state.withLockedValue { $0.lock?.isCopied == true }
+      return RecoveredDisk(
+        files: files, log: wal, recovery: recovery, store: store ?? Store(), startTime: startTime,
+        moved: try MovedMembers.read(files), shutdown: isCopy ? nil : shutdown,
+        epochs: try EpochRecord.read(files, of: recovery.identity.cluster))
+    }
+  }
+}
+
+/// Why a node stops or must be rebuilt.
+enum NodeExitReason: Sendable {
+  /// A stop was requested.
+  case stopped
+  /// This cluster admitted the node's empty disk under this incarnation.
+  case admitted(ClusterID, DiskIncarnation)
+  /// The disk lacks entries that the node had acknowledged.
+  case staleDisk
+  /// A founder stores its commitment to a proposal.
+  case commit(ClusterFounder, FoundingProposal)
+  /// All founders have committed to the proposal.
+  case found(ClusterFounder, FoundingProposal)
+  /// All founders have committed to a cluster restored from a backup.
+  case restore(BackedUpState, Membership)
+}
+
+/// The lifecycle of a cluster member or of a node waiting to join. Confined to its event loop.
+protocol RunningNode: AnyObject {
+  /// Binds the addresses; fails when one is taken.
+  func listen() -> EventLoopFuture<Void>
+  /// Begins a clean stop; the promise given at the start completes when it is done.
+  func stop()
+  /// Releases the node's remaining resources.
+  func close() -> EventLoopFuture<Void>
+}
+
+/// An opened write-ahead log and the state recovered from disk. Unchecked `Sendable`: the log is
+/// created at startup and then used only by the storage thread.
+struct RecoveredDisk: @unchecked Sendable {
+  let files: PosixFileSystem
+  let log: WriteAheadLog<PosixFileSystem>
+  let recovery: Recovery
+  /// The state of the recovery's snapshot; empty without one.
+  let store: Store
+  /// When this run of the node started.
+  let startTime: Instant
+  /// The operator's overrides of member addresses, if any.
+  let moved: MovedMembers?
+  /// Nil unless the last stop was clean.
+  let shutdown: CleanShutdownRecord?
+  let epochs: EpochRecord
+}

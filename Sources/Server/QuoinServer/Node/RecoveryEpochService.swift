@@ -1,0 +1,137 @@
+import ClientProtocol
+import Determinism
+import Logging
+import NIOCore
+import NIOPosix
+import NodeRuntime
+import PeerProtocol
+import PosixStorage
+import RaftTypes
+import Replica
+import WriteAheadLog
+
+/// Runs a node's `EpochMonitor`, and keeps its record durable. On the node's event loop.
+///
+/// A supersession takes effect before it is durable, and a dismissal only afterwards, so a failing
+/// disk never keeps a superseded node serving.
+final class RecoveryEpochService {
+  private struct DismissRequest {
+    let epoch: ClusterID
+    let completion: (ClientError?) -> Void
+  }
+
+  /// Dismissals that may wait for a slow disk.
+  private static let queueCapacity = 16
+
+  private(set) var monitor: EpochMonitor
+  /// Called when the node's superseded state or its warnings may have changed.
+  var didChange: (SupersedingEpoch?) -> Void = { _ in }
+  private let files: PosixFileSystem
+  private let loop: any EventLoop
+  private let log: Logger
+  private var saved: EpochRecord
+  private var waiting: [DismissRequest] = []
+  /// The write in progress; there is one at a time.
+  private var saving: EventLoopFuture<Void>?
+  private var hasFailed = false
+  private var isStopped = false
+
+  init(_ disk: RecoveredDisk, on loop: any EventLoop, log: Logger) {
+    let identity = disk.recovery.identity
+    monitor = EpochMonitor(disk.epochs, node: identity.node, disk: identity.incarnation)
+    saved = disk.epochs
+    files = disk.files
+    self.loop = loop
+    self.log = log
+    if let supersession = monitor.supersession { log.error("this node \(supersession.warning)") }
+  }
+
+  func observe(_ observation: EpochMismatchReport, in membership: Membership?) {
+    switch monitor.observe(observation, in: membership, at: BootClock.now()) {
+    case .superseded(let supersession)?:
+      log.error("this node \(supersession.warning)")
+      save()
+    case .alert(let warning)?: log.error("this node \(warning)")
+    case nil: return
+    }
+    didChange(monitor.supersession)
+  }
+
+  func forget(_ member: NodeID) { monitor.forget(member) }
+
+  /// Ends old alerts and retries a failed write; called once a second.
+  func update() {
+    monitor.expire(at: BootClock.now())
+    save()
+  }
+
+  /// - Parameter completion: gets nil once the dismissal is durable and in effect.
+  func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
+    guard !isStopped, waiting.count < Self.queueCapacity else {
+      let message = "this node is stopping, or its disk does not respond; repeat the command"
+      return completion(ClientError(.overloaded, message, outcome: .notApplied, retryable: true))
+    }
+    waiting.append(DismissRequest(epoch: epoch, completion: completion))
+    save()
+  }
+
+  /// Completes when nothing is being written any more.
+  func stop() -> EventLoopFuture<Void> {
+    isStopped = true
+    return saving ?? loop.makeSucceededVoidFuture()
+  }
+
+  private func save() {
+    guard saving == nil, !isStopped, !waiting.isEmpty || monitor.record != saved else { return }
+    var record = monitor.record
+    var accepted: [DismissRequest] = []
+    var rejected: [(DismissRequest, ClientError)] = []
+    for dismissal in waiting {
+      do throws(EpochRecord.DismissalError) {
+        try record.dismiss(dismissal.epoch)
+        accepted.append(dismissal)
+      } catch {
+        rejected.append((dismissal, .badRequest(error.description)))
+      }
+    }
+    waiting = []
+    if !accepted.isEmpty || record != saved { write(record, for: accepted) }
+    // Last, because a completion may start the connection's next request.
+    for (dismissal, error) in rejected { dismissal.completion(error) }
+  }
+
+  private func write(_ record: EpochRecord, for dismissals: [DismissRequest]) {
+    let done = loop.makePromise(of: Void.self)
+    saving = done.futureResult
+    NIOThreadPool.singleton.runIfActive(eventLoop: loop) { [files] in try record.write(files) }
+      .assumeIsolated().whenComplete { result in
+        var failure: ClientError?
+        switch result {
+        case .success: self.didSave(record, dismissals.map(\.epoch))
+        case .failure(let error): failure = self.didFail(error)
+        }
+        self.saving = nil
+        for dismissal in dismissals { dismissal.completion(failure) }
+        if failure == nil || !self.waiting.isEmpty { self.save() }
+        done.succeed()
+      }
+  }
+
+  private func didSave(_ record: EpochRecord, _ dismissed: [ClusterID]) {
+    (saved, hasFailed) = (record, false)
+    for epoch in dismissed {
+      // The same dismissals have succeeded on a copy of the monitor's record.
+      try? monitor.dismiss(epoch)
+      log.notice("dismissed recovery \(epoch.epochText)")
+    }
+    if !dismissed.isEmpty { didChange(monitor.supersession) }
+  }
+
+  private func didFail(_ error: any Error) -> ClientError {
+    let message = "cannot write the file epochs in \(files.root): \(error); check the disk"
+    if !hasFailed { log.error("\(message)") }
+    hasFailed = true
+    // The file may have been replaced before its directory failed to sync.
+    return ClientError(.internalError, message, outcome: .unknown, retryable: false)
+  }
+}

@@ -1,0 +1,35 @@
+import Glibc
+
+/// How many files and sockets this process may have open.
+package enum FileDescriptorLimit {
+  /// Descriptors reserved for the log, snapshots, peers and the runtime.
+  private static let reserved = 512
+
+  /// Raises the soft limit to the hard limit. The usual 1024 exists for select(2) and is far too
+  /// low for a node's connections.
+  package static func raiseLimit() {
+    var limit = rlimit()
+    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
+    limit.rlim_cur = limit.rlim_max
+    _ = setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
+  }
+
+  /// The number of client connections that the limit allows, at least 64.
+  static var forClients: Int { limit.map { max(64, $0 - reserved) } ?? reserved }
+
+  static var limit: Int? {
+    var limit = rlimit()
+    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return nil }
+    return Int(clamping: limit.rlim_cur)
+  }
+
+  /// Nil if /proc is unavailable.
+  static var openCount: Int? {
+    guard let directory = opendir("/proc/self/fd") else { return nil }
+    defer { closedir(directory) }
+    var entries = 0
+    while readdir(directory) != nil { entries += 1 }
+    // Without ".", ".." and the directory's own descriptor.
+    return entries - 3
+  }
+}

@@ -1,0 +1,44 @@
+import ChildProcesses
+import Determinism
+import NIOCore
+import NodeRuntime
+
+/// One run of an operator's program, watched from the event loop without blocking it.
+final class HookProcess {
+  enum Outcome { case succeeded, failed, timedOut }
+
+  /// When the process and all its descendants are killed.
+  private let deadline: Instant
+  private let process: ChildProcess
+  private let loop: any EventLoop
+  private var completion: ((Outcome) -> Void)?
+
+  /// - Parameter completion: called once, later, unless `kill` comes first.
+  @discardableResult
+  init(
+    _ arguments: [String], environment: [String: String?] = [:], until deadline: Instant,
+    on loop: any EventLoop,
+    completion: @escaping (Outcome) -> Void
+  ) throws(SpawnError) {
+    process = try ChildProcess(ProcessInvocation(arguments, environment: environment), as: .task)
+    (self.deadline, self.loop, self.completion) = (deadline, loop, completion)
+    poll(after: .milliseconds(1))
+  }
+
+  func kill() {
+    completion = nil
+    process.kill()
+  }
+
+  private func poll(after delay: TimeSpan) {
+    loop.schedule(after: delay) { [self] in
+      guard let completion else { return }
+      let status = process.exitStatus()
+      guard status != nil || BootClock.now() >= deadline else {
+        return poll(after: min(delay * 2, .milliseconds(8)))
+      }
+      kill()
+      completion(status.map { $0 == .exited(0) ? .succeeded : .failed } ?? .timedOut)
+    }
+  }
+}

@@ -1,0 +1,82 @@
+import Certificates
+import ClientProtocol
+import Foundation
+import HTTPAPI
+import NIOCore
+import NIOPosix
+
+/// Provides TLS for client connections and identifies users by their certificates.
+final class ClientListenerTLS: ClientSecurity {
+  let allowsPlaintext: Bool
+  var requiresClientCertificate: Bool { options.clientAuth == .required }
+  private let certificates: NodeCertificates
+  private let options: TLSOptions
+  private let loop: any EventLoop
+  private let membership: () -> UInt64
+  /// Called with the events that result from a CA update.
+  var report: ([NodeCertificates.Event]) -> Void = { _ in }
+
+  /// - Parameter membership: returns the log index of this node's current membership.
+  init(
+    _ certificates: NodeCertificates, _ options: TLSOptions, servesPlain: Bool,
+    on loop: any EventLoop, membership: @escaping () -> UInt64
+  ) {
+    self.certificates = certificates
+    self.options = options
+    self.allowsPlaintext = servesPlain
+    self.loop = loop
+    self.membership = membership
+  }
+
+  func makeTLSHandler(for channel: any Channel) -> any ChannelHandler {
+    certificates.makeClientPortHandler(on: channel)
+  }
+
+  func callerName(on channel: any Channel) -> String? {
+    // A node certificate grants no access on the client port.
+    guard case .user(let name)? = NodeCertificates.identity(on: channel)?.identity else {
+      return nil
+    }
+    return name
+  }
+
+  func redeemJoinToken(
+    _ secret: String, _ completion: @escaping (Result<NodeEnrollment, ClientError>) -> Void
+  ) {
+    let (directory, since) = (options.directory, membership())
+    NIOThreadPool.singleton.runIfActive(eventLoop: loop) { () throws -> NodeEnrollment? in
+      guard let secret = JoinToken.secret(secret),
+        let node = try directory.redeem(secret, at: Date()), let ca = try directory.exportCA()
+      else { return nil }
+      return NodeEnrollment(
+        node: node, membershipIndex: since, certificate: ca.certificate, key: ca.key)
+    }.assumeIsolated().whenComplete { result in
+      switch result {
+      case .success(let enrollment?): completion(.success(enrollment))
+      case .success(nil): completion(.failure(Self.rejection))
+      case .failure(let error):
+        completion(
+          .failure(
+            ClientError(.internalError, "\(error)", outcome: .notApplied, retryable: false)))
+      }
+    }
+  }
+
+  func updateCA(_ text: String, signature: String, _ completion: @escaping (ClientError?) -> Void) {
+    NIOThreadPool.singleton.runIfActive(eventLoop: loop) { [certificates] in
+      try certificates.apply(CAUpdate(text: text, signature: signature), at: Date())
+    }.assumeIsolated().whenComplete { [report] result in
+      switch result {
+      case .success(let notes):
+        report(notes)
+        completion(nil)
+      case .failure(let error): completion(.badRequest("\(error)"))
+      }
+    }
+  }
+
+  private static let rejection = ClientError(
+    .badRequest,
+    "the join token was already used or has expired; create a new one with kvctl member token",
+    outcome: .notApplied, retryable: false)
+}

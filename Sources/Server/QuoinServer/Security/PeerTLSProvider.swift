@@ -1,0 +1,29 @@
+import Certificates
+import NIOCore
+import PeerSockets
+import RaftTypes
+
+/// Provides mutual TLS for connections between members.
+final class PeerTLSProvider: PeerSecurity {
+  let allowsPlaintext: Bool
+  private let certificates: NodeCertificates
+
+  init(_ certificates: NodeCertificates, allowsPlain: Bool) {
+    self.certificates = certificates
+    self.allowsPlaintext = allowsPlain
+  }
+
+  func makeServerHandler() throws -> any ChannelHandler { try certificates.makePeerServerHandler() }
+  func makeClientHandler() throws -> any ChannelHandler { try certificates.makePeerClientHandler() }
+
+  func peer(on channel: any Channel) -> VerifiedPeer? {
+    guard let verified = NodeCertificates.identity(on: channel),
+      case .node(let number, let since) = verified.identity
+    else { return nil }
+    return VerifiedPeer(node: NodeID(number), since: LogIndex(since)) {
+      verified.verify($0, with: $1)
+    }
+  }
+
+  func sign(_ bytes: [UInt8]) -> [UInt8]? { certificates.sign(bytes) }
+}

@@ -1,0 +1,102 @@
+import ChildProcesses
+import ClientProtocol
+import Determinism
+import Foundation
+import Logging
+import NIOCore
+import NIOPosix
+import NodeRuntime
+import VirtualIP
+
+/// Runs the hook of one address: one run at a time, in order. It outlives the address.
+///
+/// A file records each claim until its release has run, so that the next process can release what
+/// a crashed one held.
+final class HookRunner {
+  /// A hook and the address assignment that it runs for.
+  struct ClaimRecord: Codable, Sendable {
+    let hook: String
+    let address: String
+    let service: String
+    /// The assignment number, which increases each time the address is assigned.
+    let fencingToken: UInt64
+    let timeoutMilliseconds: UInt64
+  }
+
+  private let context: ServiceAddressHost.Context
+  /// Completes when everything that was requested has run.
+  private(set) var idle: EventLoopFuture<Void>
+
+  init(_ context: ServiceAddressHost.Context) {
+    self.context = context
+    idle = context.loop.makeSucceededVoidFuture()
+  }
+
+  /// The claims that an earlier process has not released. Reads the disk.
+  static func unreleased(in directory: String) -> [ClaimRecord] {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+    return names.compactMap { FileManager.default.contents(atPath: "\(directory)/\($0)") }
+      .compactMap { try? JSONDecoder().decode(ClaimRecord.self, from: $0) }
+      .filter { ServiceAddress.isName($0.hook) }
+  }
+
+  /// - Parameter completion: gets why the hook failed, or nil.
+  func run(
+    _ action: HookSchedule.Action, _ claim: ClaimRecord,
+    completion: @escaping (String?) -> Void = { _ in }
+  ) {
+    idle = idle.assumeIsolated().flatMap { [self] in
+      action == .claim ? record(claim, isHeld: true) : context.loop.makeSucceededVoidFuture()
+    }.flatMap { [self] in execute(action, claim) }.flatMap { [self] failure in
+      let text = "hook: \(claim.hook) \(action) \(claim.address) \(claim.service)"
+      if let failure {
+        context.log.error("\(text) \(failure)")
+      } else if action != .verify {
+        context.log.info("\(text) succeeded")
+      }
+      completion(failure.map { "the \(action) hook \($0)" })
+      // A failed release is not repeated: by then another node may hold the address.
+      return action == .release
+        ? record(claim, isHeld: false) : context.loop.makeSucceededVoidFuture()
+    }.nonisolated()
+  }
+
+  private func execute(_ action: HookSchedule.Action, _ claim: ClaimRecord) -> EventLoopFuture<
+    String?
+  > {
+    guard let programs = context.programs else {
+      return context.loop.makeSucceededFuture(
+        "cannot run: addresses.programs is not set on this host")
+    }
+    let result = context.loop.makePromise(of: String?.self)
+    do throws(SpawnError) {
+      try HookProcess(
+        ["\(programs)/\(claim.hook)", action.rawValue, claim.address, claim.service],
+        environment: ["QUOIN_FENCING_TOKEN": "\(claim.fencingToken)"],
+        until: BootClock.now() + .milliseconds(claim.timeoutMilliseconds), on: context.loop
+      ) { outcome in
+        switch outcome {
+        case .succeeded: result.succeed(nil)
+        case .failed: result.succeed("failed")
+        case .timedOut: result.succeed("was killed after \(claim.timeoutMilliseconds) ms")
+        }
+      }
+    } catch {
+      result.succeed("cannot run: \(error)")
+    }
+    return result.futureResult
+  }
+
+  private func record(_ claim: ClaimRecord, isHeld: Bool) -> EventLoopFuture<Void> {
+    let (directory, log) = (context.claimsDirectory, context.log)
+    return NIOThreadPool.singleton.runIfActive(eventLoop: context.loop) {
+      let file = URL(filePath: "\(directory)/\(claim.address)")
+      guard isHeld else { return try? FileManager.default.removeItem(at: file) }
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+      try JSONEncoder().encode(claim).write(to: file, options: .atomic)
+      return ()
+    }.map { (_: Void?) in }.recover {
+      log.warning("cannot record the claim of \(claim.address) in \(directory): \($0)")
+    }
+  }
+}

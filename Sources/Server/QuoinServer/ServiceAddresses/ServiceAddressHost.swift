@@ -1,0 +1,104 @@
+import ClientProtocol
+import Determinism
+import GuardProtocol
+import Logging
+import NIOCore
+import NetworkTypes
+import PeerProtocol
+import RaftCore
+import RaftTypes
+import Replica
+import VirtualIP
+import WriteAheadLog
+
+/// The service addresses on this host: each has a connection to the guard, and a check. On the
+/// node's event loop.
+final class ServiceAddressHost: ServiceAddressPort {
+  /// The configuration and dependencies shared by all addresses on this host.
+  struct Context {
+    let identity: DiskIdentity
+    let guardSocket: String
+    let networks: [IPNetwork]
+    /// The directory of check and hook programs, if configured.
+    let programs: String?
+    /// Where `HookRunner` records claims.
+    let claimsDirectory: String
+    /// The values of the keys with a prefix, as this node has applied them.
+    var values: (String) -> [String] = { _ in [] }
+    let port: UInt16
+    let lifetime: UInt8
+    let loop: any EventLoop
+    let log: Logger
+  }
+
+  private let context: Context
+  private let submit: (ReplicaInput) -> Void
+  private var addresses: [IPAddress: HostedAddress] = [:]
+  private var runners: [String: HookRunner] = [:]
+  private var noticeRecipients = ReleaseNoticeRecipients()
+
+  init(_ context: Context, submit: @escaping (ReplicaInput) -> Void) {
+    self.context = context
+    self.submit = submit
+  }
+
+  /// Runs the release hooks for addresses that an earlier process held when it crashed.
+  func releaseLeftovers() {
+    for claim in HookRunner.unreleased(in: context.claimsDirectory) {
+      runner(for: claim.address).run(.release, claim)
+    }
+  }
+
+  private func runner(for address: String) -> HookRunner {
+    let runner = runners[address] ?? HookRunner(context)
+    runners[address] = runner
+    return runner
+  }
+
+  func update(_ entries: [ServiceAddressEntry]) {
+    let wanted = Set(entries.map(\.service.address))
+    for (address, hosted) in addresses where !wanted.contains(address) { hosted.retire() }
+    for entry in entries {
+      let address = entry.service.address
+      if let hosted = addresses[address] {
+        hosted.update(entry)
+        continue
+      }
+      let runner = runner(for: "\(address)")
+      let hosted = HostedAddress(entry, context, hooks: runner, submit: submit)
+      hosted.ended = { [weak self] in
+        self?.addresses[address] = nil
+        runner.idle.assumeIsolated().whenComplete { _ in
+          if self?.addresses[address] == nil { self?.runners["\(address)"] = nil }
+        }
+      }
+      hosted.host.noticeRecipients = noticeRecipients
+      addresses[address] = hosted
+      hosted.start(entry)
+    }
+  }
+
+  func perform(_ action: ServiceAddressAction) { addresses[action.address]?.perform(action.action) }
+
+  func setNoticeRecipients(_ noticeRecipients: ReleaseNoticeRecipients) {
+    self.noticeRecipients = noticeRecipients
+    for hosted in addresses.values { hosted.host.noticeRecipients = noticeRecipients }
+  }
+
+  /// Releases everything, and completes when units have stopped and release hooks have run.
+  func stop() -> EventLoopFuture<Void> {
+    let stopped = addresses.values.map { $0.stop() }
+    addresses = [:]
+    return EventLoopFuture.andAllComplete(stopped, on: context.loop).assumeIsolated().flatMap {
+      [self] in EventLoopFuture.andAllComplete(runners.values.map(\.idle), on: context.loop)
+    }.nonisolated()
+  }
+
+  /// How long the kernel keeps an address without a renewal, in whole seconds. It exceeds a
+  /// sublease, so that the fence closes first.
+  static func lifetime(_ times: ServiceAddressTiming) -> UInt8 {
+    let seconds = (times.sublease * 3 / 2 + .nanoseconds(999_999_999)).nanoseconds / 1_000_000_000
+    let limits = GuardProtocol.Limits.lifetimeSeconds
+    return min(max(UInt8(clamping: seconds), limits.lowerBound), limits.upperBound)
+  }
+}

@@ -1,0 +1,203 @@
+import ChildProcesses
+import ClientProtocol
+import Determinism
+import HTTPAPI
+import Logging
+import NIOCore
+import NetworkTypes
+import NodeRuntime
+import RaftTypes
+import Replica
+import VirtualIP
+
+/// Holds the VIP in `command` mode: an operator's program moves it, for example through a cloud
+/// API.
+///
+/// The program runs as `PROGRAM claim|release ADDRESS TERM`, once per address, and is killed if it
+/// outlasts the lease. A frozen node is not fenced: the next holder's claim must take the address
+/// from it.
+final class CommandVIPDriver: VIPDriver {
+  var submit: (ReplicaInput) -> Void = { _ in }
+  private let binding: VIPConfiguration.Binding
+  private let program: String
+  private let loop: any EventLoop
+  private let server: HTTPServer
+  private let log: Logger
+  private var listener: StandbyVIPListener?
+  private var problem = VIPProblemReporter()
+  private var nextCheck: Scheduled<Void>?
+
+  /// The term of the held or pending claim.
+  private var term: Term?
+  private var leaseEnd = Instant(nanoseconds: 0)
+  private var expiry: Scheduled<Void>?
+  private var claims: [HookProcess] = []
+  private var pendingClaims = 0
+  private var releasing: EventLoopFuture<Void>?
+
+  /// The minimum time allowed for a release, even after the lease has expired.
+  private static let releaseTimeout = TimeSpan.milliseconds(50)
+  /// The program may come with a disk that is mounted late, or with an upgrade.
+  private static let checkInterval = TimeSpan.seconds(2)
+
+  init(
+    _ binding: VIPConfiguration.Binding, program: String, server: HTTPServer,
+    on loop: any EventLoop,
+    log: Logger
+  ) {
+    (self.binding, self.program, self.server, self.loop, self.log) = (
+      binding, program, server, loop, log
+    )
+  }
+
+  func start() -> EventLoopFuture<Void> {
+    let listener = StandbyVIPListener(on: binding.addresses, port: binding.port, server, loop) {
+      [weak self] in self?.checkProgram()
+    }
+    self.listener = listener
+    checkProgram()
+    return listener.start()
+  }
+
+  func stop() -> EventLoopFuture<Void> {
+    nextCheck?.cancel()
+    listener?.stop()
+    return release() ?? loop.makeSucceededVoidFuture()
+  }
+
+  private func checkProgram() {
+    let missing = "\(program) (vip.command) is missing or not executable by this user"
+    problem.update(Executable.isExecutable(program) ? listener?.failure : missing, log, submit)
+    nextCheck?.cancel()
+    nextCheck = loop.schedule(after: Self.checkInterval) { [weak self] in self?.checkProgram() }
+  }
+
+  var report: VIPReport {
+    var report = VIPReport()
+    report.mode = .command
+    report.endpoints = binding.endpoints.map(\.description)
+    report.tier = .command
+    report.remark =
+      problem.reason
+        ?? """
+        \(program) moves the VIP without fencing: a node that hangs keeps the VIP until another \
+        node claims it
+        """
+    report.heldTerm = pendingClaims == 0 ? term : nil
+    report.leaseLeftMilliseconds = report.heldTerm.map { _ in
+      leaseEnd.since(BootClock.now()).milliseconds
+    }
+    return report
+  }
+
+  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
+    switch action {
+    case .claim(let term, let until): claim(term, until: until)
+    case .renew(let term, let until): if self.term == term { leaseEnd = max(leaseEnd, until) }
+    case .release:
+      if let term, pendingClaims > 0 { submit(.address(.refused(term, .busy))) }
+      return release()
+    // The operator's program is responsible for any announcements.
+    case .probe, .announce, .tickle: break
+    }
+    return nil
+  }
+
+  private func claim(_ term: Term, until: Instant) {
+    // The release of a failed claim could undo this one.
+    if let rejection = releasing == nil ? problem.reason.map(AddressRejection.unavailable) : .busy {
+      return submit(.address(.refused(term, rejection)))
+    }
+    (self.term, leaseEnd, pendingClaims) = (term, until, binding.addresses.count)
+    do throws(SpawnError) {
+      for address in binding.addresses {
+        let arguments = [program, "claim", "\(address)", "\(term.number)"]
+        claims.append(
+          try HookProcess(arguments, until: .distantFuture, on: loop, completion: claimEnded))
+      }
+      watchLease()
+    } catch {
+      failClaim(error.description)
+    }
+  }
+
+  private func claimEnded(_ outcome: HookProcess.Outcome) {
+    guard outcome == .succeeded else { return failClaim("\(program) failed") }
+    pendingClaims -= 1
+    guard pendingClaims == 0, let term else { return }
+    server.admitToVirtualAddress()
+    log.notice("holds the VIP in term \(term.number), claimed with \(program)")
+    submit(.address(.claimed(term)))
+  }
+
+  private func failClaim(_ reason: String) {
+    guard let term else { return }
+    log.warning("\(reason) in term \(term.number)")
+    // Until the program has undone its work, the claim must count as pending.
+    release()?.assumeIsolated().whenSuccess {
+      self.submit(.address(.refused(term, .unavailable(reason))))
+    }
+  }
+
+  private func watchLease() {
+    guard let term else { return }
+    let left = leaseEnd.since(BootClock.now())
+    if left > .zero {
+      expiry = loop.schedule(after: left) { self.watchLease() }
+    } else if pendingClaims > 0 {
+      failClaim("\(program) did not finish before the lease expired")
+    } else {
+      log.error(
+        """
+        the VIP lease of term \(term.number) has expired: this node could not renew it with a \
+        quorum in time, and gives up the VIP
+        """)
+      _ = release()
+      submit(.address(.lost(term, .expired)))
+    }
+  }
+
+  /// - Returns: completes when the program has ended; nil if nothing is being released.
+  private func release() -> EventLoopFuture<Void>? {
+    server.resetVirtualAddress()
+    guard let term = term.take() else { return releasing }
+    expiry?.cancel()
+    for hook in claims { hook.kill() }
+    (claims, pendingClaims) = ([], 0)
+    let deadline = max(leaseEnd, BootClock.now() + Self.releaseTimeout)
+    let runs = binding.addresses.map {
+      run(["release", "\($0)", "\(term.number)"], until: deadline)
+    }
+    let done = EventLoopFuture.andAllComplete(runs, on: loop)
+    releasing = done
+    done.assumeIsolated().whenSuccess { self.releasing = nil }
+    return done
+  }
+
+  private func run(_ arguments: [String], until deadline: Instant) -> EventLoopFuture<Void> {
+    let done = loop.makePromise(of: Void.self)
+    do throws(SpawnError) {
+      try HookProcess([program] + arguments, until: deadline, on: loop) { [log, program] outcome in
+        if outcome == .failed {
+          log.error(
+            """
+            \(program) release failed: this host may still have the VIP; check with ip address \
+            show
+            """)
+        }
+        if outcome == .timedOut {
+          log.error(
+            """
+            \(program) release did not finish before the lease expired and was killed: this \
+            host may still have the VIP; check with ip address show
+            """)
+        }
+        done.succeed()
+      }
+    } catch {
+      log.error("\(error)")
+      done.succeed()
+    }
+    return done.futureResult
+  }
+}

@@ -1,0 +1,193 @@
+import ClientProtocol
+import Determinism
+import GuardProtocol
+import HTTPAPI
+import Logging
+import NIOCore
+import NetworkTypes
+import NodeRuntime
+import PeerProtocol
+import RaftCore
+import RaftTypes
+import Replica
+import VirtualIP
+
+/// Holds the VIP in `interface` mode, using a `GuardClient` and the node's listeners on the
+/// address.
+final class InterfaceVIPDriver: VIPDriver {
+  var submit: (ReplicaInput) -> Void = { _ in }
+  private let hello: GuardHello
+  private let host: GuardClient
+  private let times: Settings
+  private let loop: any EventLoop
+  private let server: HTTPServer
+  private let log: Logger
+  private var listener: StandbyVIPListener?
+  private var problem = VIPProblemReporter()
+  private var firstResponse: EventLoopPromise<Void>?
+
+  /// The guard responds within milliseconds, unless it is frozen.
+  private static let startTimeout = TimeSpan.seconds(2)
+
+  init(
+    _ hello: GuardHello, guardSocket: String, times: Settings, server: HTTPServer,
+    on loop: any EventLoop, log: Logger
+  ) {
+    (self.hello, self.times, self.server, self.loop, self.log) = (hello, times, server, loop, log)
+    host = GuardClient(guardSocket: guardSocket, on: loop, log: log) { .addressReleased($0) }
+    host.handshake = { .success(.hello(hello)) }
+    host.onEvent = { [weak self] in self?.handle($0) }
+  }
+
+  /// Completes after the guard's first response, so that the first claim uses the actual fencing
+  /// tier.
+  func start() -> EventLoopFuture<Void> {
+    let response = loop.makePromise(of: Void.self)
+    firstResponse = response
+    let timer = loop.schedule(after: Self.startTimeout) { self.firstResponse.take()?.succeed() }
+    host.connect()
+    return response.futureResult.assumeIsolated().flatMap { [self] in
+      timer.cancel()
+      server.vipConnectionObserver = self
+      let listener = StandbyVIPListener(
+        on: hello.addresses.map(\.address), port: hello.port, server, loop
+      ) { [weak self] in self?.reportProblem() }
+      self.listener = listener
+      reportProblem()
+      return listener.start()
+    }.nonisolated()
+  }
+
+  func stop() -> EventLoopFuture<Void> {
+    listener?.stop()
+    host.stop()
+    return loop.makeSucceededVoidFuture()
+  }
+
+  func setNoticeRecipients(_ noticeRecipients: ReleaseNoticeRecipients) {
+    host.noticeRecipients = noticeRecipients
+  }
+
+  func announce() {
+    if let term = host.held { host.send(.announce(term)) }
+  }
+
+  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
+    switch action {
+    case .probe: host.send(.probe)
+    case .claim(let term, let until):
+      let rejection =
+        (host.problem ?? listener?.failure).map { .unavailable($0) }
+        ?? host.claim(term, until: until)
+      if let rejection { submit(.address(.refused(term, rejection))) }
+    case .renew(let term, let until): host.renew(term, until: until)
+    case .release:
+      if server.holdsVirtualAddress { log.notice("releasing the VIP") }
+      server.resetVirtualAddress()
+      if host.held == nil, let term = host.term { submit(.address(.refused(term, .busy))) }
+      return host.leaseEnd == nil ? nil : host.release(host.term ?? .zero)
+    case .announce(let term): host.send(.announce(term))
+    // If it cannot be sent, those clients wait for their own timeout.
+    case .tickle(let flows): host.send(.tickle(flows))
+    }
+    return nil
+  }
+
+  private func handle(_ event: GuardClient.Event) {
+    switch event {
+    case .ready(let statuses):
+      for (entry, status) in zip(hello.addresses, statuses) { logTier(status.tier, of: entry) }
+      if let tier { submit(.addressTerms(VIPConfiguration.leasePolicy(tier, times))) }
+    case .detected: break
+    case .changed, .released: break
+    case .claimed(let term):
+      server.admitToVirtualAddress()
+      log.notice("holds the VIP in term \(term.number)")
+      submit(.address(.claimed(term)))
+    case .refused(let term, let rejection):
+      log.info("vipguard rejected the VIP claim in term \(term.number): \(rejection.message)")
+      submit(.address(.refused(term, rejection)))
+    case .lost(let term, let loss):
+      server.resetVirtualAddress()
+      guard let term else { return }
+      log.error("lost the VIP in term \(term.number): \(loss)")
+      submit(.address(.lost(term, loss)))
+    case .disconnected(let held, let claiming):
+      server.resetVirtualAddress()
+      // A pending claim may have succeeded, and the guard may have sent its release notice.
+      if let term = held ?? claiming { submit(.address(.lost(term, .guardGone))) }
+      if let claiming { submit(.address(.refused(claiming, .unavailable(host.problem ?? "")))) }
+    }
+    reportProblem()
+    firstResponse.take()?.succeed()
+  }
+
+  private func reportProblem() {
+    let carrier = host.hasCarrier ? nil : "the link of \(hello.addresses[0].interface) is down"
+    problem.update(host.problem ?? listener?.failure ?? carrier, log, submit)
+  }
+
+  private func logTier(_ tier: GuardFencingTier, of entry: GuardHello.InterfaceAddress) {
+    let name = "\(entry.address) on \(entry.interface)"
+    guard case .lifetimeOnly(let reason) = tier else {
+      return log.info("vipguard is ready for \(name), fenced by nftables and address expiry")
+    }
+    log.warning(
+      """
+      vipguard has no nftables fence for \(name) (\(reason)): if this node hangs, it keeps the \
+      VIP for up to \(hello.lifetimeSeconds) s longer
+      """
+    )
+  }
+
+  /// The weakest fencing tier of any address, which determines how long a successor waits.
+  private var tier: FencingTier? {
+    host.statuses.map { $0.allSatisfy { $0.tier == .fence } ? .gate : .lifetime }
+  }
+
+  var report: VIPReport {
+    let now = BootClock.now()
+    var report = VIPReport()
+    report.mode = .interface
+    report.endpoints = hello.addresses.map {
+      HostPort(host: "\($0.address)", port: hello.port).description
+    }
+    report.interface = hello.addresses.first?.interface
+    report.remark = problem.reason ?? ""
+    report.tier = tier ?? .none
+    for status in host.statuses ?? [] where problem.reason == nil {
+      if case .lifetimeOnly(let reason) = status.tier { report.remark = reason }
+    }
+    report.hardware = host.statuses?.first?.hardware.description
+    report.heldTerm = host.held
+    report.leaseLeftMilliseconds = host.held == nil ? nil : host.leaseEnd?.since(now).milliseconds
+    report.announcedMillisecondsAgo = host.announced.map { now.since($0).milliseconds }
+    report.conflicts = host.conflicts
+    report.lastConflict = host.lastConflict.map {
+      .init(hardware: $0.host.description, millisecondsAgo: now.since($0.at).milliseconds)
+    }
+    return report
+  }
+}
+
+extension InterfaceVIPDriver: VIPConnectionObserver {
+  func opened(local: SocketAddress, remote: SocketAddress) {
+    if let flow = Flow(local, remote) { submit(.flows(opened: [flow], closed: [])) }
+  }
+
+  func closed(local: SocketAddress, remote: SocketAddress) {
+    if let flow = Flow(local, remote) { submit(.flows(opened: [], closed: [flow])) }
+  }
+}
+
+extension Flow {
+  /// Nil unless it is TCP over IP.
+  fileprivate init?(_ local: SocketAddress, _ remote: SocketAddress) {
+    guard let own = local.ipAddress.flatMap({ IPAddress($0) }),
+      let other = remote.ipAddress.flatMap({ IPAddress($0) }), own.family == other.family,
+      let ownPort = local.port.flatMap({ UInt16(exactly: $0) }),
+      let otherPort = remote.port.flatMap({ UInt16(exactly: $0) })
+    else { return nil }
+    self.init(local: own, localPort: ownPort, remote: other, remotePort: otherPort)
+  }
+}

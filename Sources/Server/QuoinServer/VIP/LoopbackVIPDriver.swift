@@ -1,0 +1,84 @@
+import ClientProtocol
+import Glibc
+import HTTPAPI
+import Logging
+import NIOCore
+import RaftTypes
+import Replica
+import VirtualIP
+
+/// The virtual IP in loopback mode: the holder listens on it, and the kernel lets one process bind
+/// it.
+///
+/// A holder that is frozen keeps the socket, and with it the address; interface mode has no such
+/// limit.
+final class LoopbackVIPDriver: VIPDriver {
+  var submit: (ReplicaInput) -> Void = { _ in }
+  private let endpoint: Endpoint?
+  private let address: SocketAddress?
+  private let server: HTTPServer
+  private let loop: any EventLoop
+  private let log: Logger
+  private var held: Term?
+
+  init(
+    _ endpoint: Endpoint?, server: HTTPServer, on loop: any EventLoop, log: Logger
+  ) throws {
+    self.endpoint = endpoint
+    address = try endpoint.map { endpoint in
+      do {
+        return try SocketAddress(ipAddress: endpoint.host, port: endpoint.port)
+      } catch {
+        throw StartError.badAddress("vip.address", endpoint)
+      }
+    }
+    self.server = server
+    self.loop = loop
+    self.log = log
+  }
+
+  func start() -> EventLoopFuture<Void> { loop.makeSucceededVoidFuture() }
+
+  func stop() -> EventLoopFuture<Void> {
+    server.closeVirtualAddress()
+    return loop.makeSucceededVoidFuture()
+  }
+
+  var report: VIPReport {
+    var report = VIPReport()
+    guard let address, let host = address.ipAddress, let port = address.port else { return report }
+    report.mode = .loopback
+    report.endpoints = [host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"]
+    report.tier = .loopback
+    report.remark = "loopback mode has no fencing: a node that hangs keeps the VIP"
+    report.heldTerm = held
+    return report
+  }
+
+  func perform(_ action: AddressAction) -> EventLoopFuture<Void>? {
+    guard let address, let endpoint else { return nil }
+    switch action {
+    case .release:
+      if server.holdsVirtualAddress { log.notice("releasing the VIP \(endpoint)") }
+      held = nil
+      server.closeVirtualAddress()
+    case .claim(let term, _):
+      server.openVirtualAddress(address).assumeIsolated().whenComplete { result in
+        switch result {
+        case .success:
+          self.log.notice("holds the VIP \(endpoint) in term \(term.number)")
+          self.held = term
+          self.submit(.address(.claimed(term)))
+        case .failure(let error):
+          let isTaken = (error as? IOError)?.errnoCode == EADDRINUSE
+          let reason = "\(StartError.bind("vip.address", endpoint, error))"
+          self.log.debug("cannot acquire the VIP yet: \(reason)")
+          self.submit(.address(.refused(term, isTaken ? .busy : .unavailable(reason))))
+        }
+      }
+    // A bound loopback socket has no lease and needs no announcements.
+    case .probe, .renew, .announce, .tickle: break
+    }
+    return nil
+  }
+}

@@ -1,0 +1,63 @@
+import ClientProtocol
+import Determinism
+import GuardProtocol
+import HTTPAPI
+import Logging
+import NIOCore
+import RaftCore
+import RaftTypes
+import VirtualIP
+import WriteAheadLog
+
+extension VIPConfiguration {
+  func makeDriver(
+    for identity: DiskIdentity, times settings: Settings, server: HTTPServer,
+    on loop: any EventLoop, log: Logger
+  ) throws -> any VIPDriver {
+    switch self {
+    case .none: return try LoopbackVIPDriver(nil, server: server, on: loop, log: log)
+    case .loopback(let endpoint):
+      return try LoopbackVIPDriver(endpoint, server: server, on: loop, log: log)
+    case .interface(let binding, let interface, let path):
+      let hello = GuardHello(
+        cluster: identity.cluster, node: identity.node,
+        addresses: binding.addresses.map { .init(address: $0, interface: interface) },
+        lifetimeSeconds: Self.lifetime(settings), port: binding.port)
+      return InterfaceVIPDriver(
+        hello, guardSocket: path, times: settings, server: server, on: loop, log: log)
+    case .command(let binding, let program):
+      return CommandVIPDriver(binding, program: program, server: server, on: loop, log: log)
+    }
+  }
+
+  /// The lease policy assumed until the guard reports its tier, which may be weaker. Nil without a
+  /// VIP.
+  func leasePolicy(_ settings: Settings) -> AddressLeasePolicy? {
+    let tier: FencingTier
+    switch self {
+    case .none: return nil
+    case .loopback: tier = .loopback
+    case .interface: tier = .gate
+    case .command: tier = .command
+    }
+    return Self.leasePolicy(tier, settings)
+  }
+
+  static func leasePolicy(_ tier: FencingTier, _ settings: Settings) -> AddressLeasePolicy {
+    AddressLeasePolicy(
+      tier, minElectionTimeout: settings.electionLeast,
+      lifetime: .seconds(UInt64(lifetime(settings))))
+  }
+
+  /// How long the kernel keeps the address without a renewal, in whole seconds.
+  ///
+  /// The guard renews it at the first round after a third of the lifetime, and a lease lasts at
+  /// most the minimum election timeout. With less than 1.5 times that timeout, the address could
+  /// expire during a valid lease.
+  static func lifetime(_ settings: Settings) -> UInt8 {
+    let minimum = settings.electionLeast * 3 / 2
+    let seconds = (minimum.nanoseconds + 999_999_999) / 1_000_000_000
+    let limits = GuardProtocol.Limits.lifetimeSeconds
+    return min(max(UInt8(clamping: seconds), limits.lowerBound), limits.upperBound)
+  }
+}

@@ -1,0 +1,24 @@
+import ClientProtocol
+import NIOCore
+import NodeRuntime
+import Replica
+
+/// Performs the replica's VIP actions for one `vip.mode`. Confined to the node's event loop.
+protocol VIPDriver: VIPActionHandler {
+  /// Delivers the results of actions to the replica.
+  var submit: (ReplicaInput) -> Void { get set }
+  /// Prepares for claims. Fails if the configuration cannot work on this host.
+  func start() -> EventLoopFuture<Void>
+  /// Releases everything; nothing is performed afterwards.
+  func stop() -> EventLoopFuture<Void>
+  /// The current VIP status of this node.
+  var report: VIPReport { get }
+  func setNoticeRecipients(_ noticeRecipients: ReleaseNoticeRecipients)
+  /// Announces the VIP again if this node holds it.
+  func announce()
+}
+
+extension VIPDriver {
+  func announce() {}
+  func setNoticeRecipients(_ noticeRecipients: ReleaseNoticeRecipients) {}
+}

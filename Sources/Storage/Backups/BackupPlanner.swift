@@ -1,0 +1,112 @@
+package import RaftTypes
+
+/// Decides what a node backs up next: new log entries, plus a snapshot if the log has a gap or the
+/// last snapshot is too old.
+package struct BackupPlanner: Sendable {
+  /// Entries through this index have been backed up or skipped.
+  package private(set) var lastHandledIndex: UInt64 = 0
+  /// The newest snapshot.
+  package private(set) var snapshot: BackupFile?
+  /// The log files after the newest snapshot.
+  private var logs: [BackupFile] = []
+  /// The last state backed up by an earlier process run. Nil once the node has applied that far.
+  private var previousRunEnd: SnapshotDescriptor?
+  private var hasGap = true
+  /// The snapshot that is being written.
+  private var pendingSnapshot: (startTime: UInt64, closesGap: Bool)?
+  private var retry: (from: UInt64, after: UInt64)?
+  private let snapshotInterval: UInt64
+
+  /// - Parameter files: the files from this node's earlier runs, sorted by last entry index.
+  /// - Parameter snapshotInterval: the seconds between snapshots.
+  /// - Parameter header: reads a file's header, or returns nil if it is corrupt.
+  package init(
+    _ files: [BackupFile], snapshotInterval: UInt64, header: (BackupFile) -> SnapshotDescriptor?
+  ) {
+    self.snapshotInterval = snapshotInterval
+    guard let newest = files.last(where: { $0.kind == .snapshot }) else { return }
+    (lastHandledIndex, snapshot, hasGap) = (newest.entries.upperBound, newest, false)
+    for file in files where file.kind == .log && file.entries.contains(lastHandledIndex + 1) {
+      lastHandledIndex = file.entries.upperBound
+      logs.append(file)
+    }
+    previousRunEnd = header(logs.last ?? newest)
+  }
+
+  /// Whether `chain` reaches `lastHandledIndex` without a gap.
+  package var isRestorable: Bool { !hasGap && pendingSnapshot?.closesGap != true }
+
+  /// The files that a restore of the newest state reads, in order.
+  package var chain: [BackupFile] { snapshot.map { [$0] + logs } ?? [] }
+
+  /// Whether the files of earlier process runs go further than the node has applied.
+  package var isAheadOfNode: Bool { previousRunEnd != nil }
+
+  /// The entries in `applied` that still need a backup, or nil if earlier entries are missing.
+  /// Report the write's result with `didWriteLog` or `recordGap`.
+  /// - Parameter end: the state after the last applied entry.
+  package mutating func entriesToWrite(
+    of applied: [Entry], upTo end: SnapshotDescriptor
+  ) -> ArraySlice<Entry>? {
+    let index = end.position.index.number
+    if let old = previousRunEnd, index >= lastHandledIndex {
+      previousRunEnd = nil
+      // Two restores of one snapshot share a cluster ID and epoch but have different logs. Their
+      // members' disk incarnations distinguish them; a real membership change only causes an early
+      // snapshot.
+      let differs = index == lastHandledIndex && old.stateHash != end.stateHash
+      if differs || old.membership != end.membership { hasGap = true }
+    }
+    guard index > lastHandledIndex else { return [] }
+    defer { lastHandledIndex = index }
+    let entriesToWrite = applied.suffix(Int(clamping: index - lastHandledIndex))
+    guard entriesToWrite.lazy.map(\.index.number).elementsEqual(lastHandledIndex + 1...index) else {
+      hasGap = true
+      return nil
+    }
+    return entriesToWrite
+  }
+
+  /// Records a log file that was written successfully.
+  package mutating func didWriteLog(_ log: BackupFile) {
+    // Log files after a gap cannot be restored, and the list would grow for as long as snapshots
+    // fail.
+    if hasGap, pendingSnapshot == nil { logs = [] } else { logs.append(log) }
+  }
+
+  /// Entries could not be written, or a file of the chain is lost.
+  package mutating func recordGap() { hasGap = true }
+
+  /// Returns true if a snapshot should start now. The caller must then call `didWriteSnapshot` or
+  /// `snapshotFailed`.
+  /// - Parameter isShuttingDown: snapshot only to close a gap, and ignore the retry delay.
+  package mutating func beginSnapshot(
+    at index: LogIndex, now: UInt64, isShuttingDown: Bool = false
+  ) -> Bool {
+    // Use the absolute difference, so that a wrong future timestamp cannot postpone the next
+    // snapshot.
+    let since = { (then: UInt64) in max(now, then) - min(now, then) }
+    let isOld = !isShuttingDown && since(snapshot?.createdAt ?? 0) >= snapshotInterval
+    guard pendingSnapshot == nil, index.number == lastHandledIndex, hasGap || isOld else {
+      return false
+    }
+    if let retry, !isShuttingDown, since(retry.from) < retry.after { return false }
+    (pendingSnapshot, hasGap) = ((now, hasGap), false)
+    return true
+  }
+
+  /// Records that the pending snapshot was written. It starts a new restore chain.
+  package mutating func didWriteSnapshot(_ file: BackupFile) {
+    (snapshot, pendingSnapshot, retry) = (file, nil, nil)
+    logs.removeAll { $0.entries.upperBound <= file.entries.upperBound }
+  }
+
+  /// Records that the pending snapshot failed.
+  /// - Parameter wasCostly: whether it filled the disk or was fully written, which makes the retry
+  ///   wait longer.
+  package mutating func snapshotFailed(wasCostly: Bool) {
+    guard let (startTime, closesGap) = pendingSnapshot else { return }
+    (pendingSnapshot, hasGap) = (nil, hasGap || closesGap)
+    retry = (startTime, wasCostly ? Limits.retrySeconds : Limits.auditSeconds)
+  }
+}

@@ -1,0 +1,150 @@
+internal import BinaryCodec
+public import ClientProtocol
+public import Determinism
+public import NetworkTypes
+public import RaftTypes
+
+/// The configured service addresses and their assignments to nodes.
+///
+/// Reassignment is a compare-and-swap: the entry names the assignment that it ends. If two leaders
+/// reassign an address concurrently, only one succeeds.
+public struct ServiceAddressTable: Sendable {
+  public private(set) var entries = SortedMap<IPAddress, ServiceAddressEntry>()
+  /// Nodes that must not be assigned any service address.
+  public private(set) var drained: [NodeID] = []
+  /// A hash of the whole table. Cached, because it is read more often than the table changes.
+  public private(set) var stateHash: UInt64 = 0
+
+  init() { rehash() }
+
+  mutating func apply(
+    _ operation: ServiceAddressOperation, at index: LogIndex, time: LogTime
+  ) -> CommandResult.Outcome {
+    defer { rehash() }
+    switch operation {
+    case .define(let service): return define(service)
+    case .remove(let address):
+      guard let entry = entries[address] else { return .refused(.serviceNotFound) }
+      if entry.hold == nil {
+        entries.remove(address)
+      } else {
+        _ = entries.update(address) { $0.isLeaving = true }
+      }
+    case .move(let address, let node):
+      let found: Void? = entries.update(address) { entry in
+        // If the address is already on the target node, record no move request, or it would move
+        // back there later.
+        let isOnTarget = entry.hold.map { $0.node == node && !$0.isRecalled } ?? false
+        entry.wish = isOnTarget ? nil : node
+      }
+      guard found != nil else { return .refused(.serviceNotFound) }
+    case .drain(let node, let isDrained):
+      drained.removeAll { $0 == node }
+      if isDrained, drained.count < Limits.drainedNodes {
+        drained.append(node)
+        drained.sort { $0.number < $1.number }
+      }
+    case .recall(let address, let number):
+      guard entries[address]?.hold?.number == number else { break }
+      _ = entries.update(address) { $0.hold?.isRecalled = true }
+    case .pass(let address, let replacing, let next):
+      reassign(address, replacing: replacing, next, at: index, time: time)
+    }
+    return .serviceChanged
+  }
+
+  private mutating func define(_ service: ServiceAddress) -> CommandResult.Outcome {
+    guard entries[service.address] != nil || entries.count < Limits.services else {
+      return .refused(.tooManyServices(limit: UInt64(Limits.services)))
+    }
+    var entry = entries[service.address] ?? ServiceAddressEntry(service)
+    // One assignment covers an address group and a systemd unit. Sharing or changing either could
+    // activate it on two hosts at once.
+    let (old, new) = (entry.service.options, service.options)
+    let hasConflict = entries.contains { address, other in
+      let sharesUnit = new.unit != nil && other.service.options.unit?.name == new.unit?.name
+      return address != service.address
+        && (sharesUnit || other.service.addresses.contains(where: service.addresses.contains))
+    }
+    guard !hasConflict, old.group == new.group, old.unit ?? new.unit == new.unit else {
+      return .refused(.serviceConflict)
+    }
+    entry.service = service
+    entry.isLeaving = false
+    entries[service.address] = entry
+    return .serviceChanged
+  }
+
+  private mutating func reassign(
+    _ address: IPAddress, replacing: UInt64?, _ next: ServiceAddressOperation.Assignment?,
+    at index: LogIndex,
+    time: LogTime
+  ) {
+    guard var entry = entries[address], entry.hold?.number == replacing else { return }
+    entry.end(at: time)
+    if entry.isLeaving {
+      entries.remove(address)
+      return
+    }
+    if let next {
+      entry.hold = AddressAssignment(
+        number: index.number, node: next.node, life: next.life, linger: next.linger, since: time,
+        reason: next.reason)
+      entry.wish = nil
+    }
+    entries[address] = entry
+  }
+
+  mutating func rehash() {
+    var writer = ByteWriter()
+    forEachItem { $0(&writer) }
+    var hash = StateHash(seed: 32)
+    writer.bytes.withUnsafeBytes { hash.combine($0) }
+    stateHash = hash.value
+  }
+}
+
+extension ServiceAddressTable: StateTable {
+  static let name = SnapshotTableTag.services
+  static let version: UInt8 = 1
+
+  /// One item for the drained nodes and one per address.
+  var itemCount: Int { 1 + entries.count }
+
+  func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {
+    body {
+      $0.write(false)
+      $0.write(UInt32(drained.count))
+      for node in drained { $0.write(node.number) }
+    }
+    for entry in entries.values {
+      body {
+        $0.write(true)
+        entry.write(to: &$0)
+      }
+    }
+  }
+
+  /// Call `rehash` after restoring the last item.
+  mutating func restoreItem(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    guard try reader.readBool() else {
+      drained = []
+      for _ in 0..<(try reader.readCount(limit: Limits.drainedNodes)) {
+        drained.append(NodeID(try reader.readUInt64()))
+      }
+      return
+    }
+    let entry = try ServiceAddressEntry(from: &reader)
+    guard entries.count < Limits.services, entries[entry.service.address] == nil else {
+      throw .inconsistent("duplicate address \(entry.service.address), or too many addresses")
+    }
+    entries[entry.service.address] = entry
+  }
+}
+
+extension Store {
+  /// The service addresses and their assignments.
+  public var services: ServiceAddressTable { contents.services }
+  /// A hash of the service address table, for detecting changes.
+  public var servicesHash: UInt64 { contents.services.stateHash }
+}

@@ -1,0 +1,139 @@
+internal import BinaryCodec
+public import ClientProtocol
+internal import Determinism
+internal import RaftTypes
+
+/// Decides what a user may do: for a write when it is applied, for a read on the state that it
+/// reads (pitfall 59).
+///
+/// It checks what a request could touch, not what it finds: every key of a range, both branches of
+/// a transaction. So a rejection reveals nothing about the keys.
+struct Authorizer {
+  let state: StoreView
+  private let reads: [KeyRangeSet]
+  private let writes: [KeyRangeSet]
+
+  fileprivate init(_ state: StoreView, _ user: AuthTable.User) {
+    self.state = state
+    let roles = user.roles.compactMap { state.auth.roles[$0] }
+    reads = roles.map(\.read)
+    writes = roles.map(\.write)
+  }
+
+  func checkRead(_ range: KeyRange) throws(StoreRejection) {
+    guard reads.cover(range) else { throw .forbidden(.read) }
+  }
+
+  func checkRead(_ lease: LeaseID) throws(StoreRejection) {
+    guard coversAllKeys(of: lease, reads) else { throw .forbidden(.read) }
+  }
+
+  /// Takes one step per permission range, regardless of how many keys it contains.
+  private func coversAllKeys(of lease: LeaseID, _ permissions: [KeyRangeSet]) -> Bool {
+    var next: Bytes? = []
+    while let start = next, let key = state.firstKey(of: lease, from: start) {
+      guard let span = permissions.compactMap({ $0.span(containing: key) }).first else {
+        return false
+      }
+      next = span.high
+    }
+    return true
+  }
+
+  // MARK: Writes
+
+  func check(_ command: Command) throws(StoreRejection) {
+    if let lock = command.lock { try checkRead(lock.places) }
+    var missing: Privilege?
+    _ = command.operation.hasAccess { access in
+      missing = missingPermission(for: access)
+      return missing != nil
+    }
+    if let missing { throw .forbidden(missing) }
+  }
+
+  private func missingPermission(for access: Command.Operation.Access) -> Privilege? {
+    switch access {
+    case .read(let range): return reads.cover(range) ? nil : .read
+    case .put(let key): return writes.cover(.key(key)) ? nil : .write
+    case .delete(let range): return writes.cover(range) ? nil : .write
+    case .lease(let lease): return coversAllKeys(of: lease, writes) ? nil : .write
+    case .release(let lock):
+      guard writes.cover(lock.places) else { return .write }
+      guard let holder = state.lockRecord(of: lock), holder.info.hasLease else { return nil }
+      return missingPermission(for: .lease(LeaseID(holder.lease)))
+    case .cluster: return .everything
+    }
+  }
+
+  // MARK: Other requests
+
+  func check(_ request: ClientRequest) throws(StoreRejection) {
+    switch request {
+    case .read(let query, _), .awaitChange(let query, _): try checkRead(query.range)
+    case .watch(let query): try checkRead(query.range)
+    case .examine(let stateQuery, _): try check(stateQuery)
+    // Writes are authorized when they are applied.
+    case .write: break
+    case .clusterStatus, .membership, .services(.overview): break
+    case .transferLeadership, .takeSnapshot, .changeMembership, .raiseLevel, .services(.report):
+      throw .forbidden(.everything)
+    }
+  }
+
+  private func check(_ query: StateQuery) throws(StoreRejection) {
+    switch query {
+    case .lease(let lease, _): try checkRead(lease)
+    // Require access to all keys rather than check the keys of up to a million leases.
+    case .leases: try checkRead(.all)
+    case .keys(let keys): for key in keys { try checkRead(.key(key)) }
+    // These responses contain only the caller's own data.
+    case .operation, .rights: break
+    case .revision, .writing: break
+    }
+  }
+}
+
+extension StoreView {
+  /// - Returns: nil when the caller may do everything.
+  func authorizer(for caller: Caller?) throws(StoreRejection) -> Authorizer? {
+    guard auth.isEnabled else { return nil }
+    guard let caller else { throw .notSignedIn }
+    guard case .user(let name, let password) = caller else { return nil }
+    guard let user = auth.users[name], password == 0 || password == user.passwordVersion else {
+      throw .signInAgain
+    }
+    return user.roles.contains(AuthChange.root) ? nil : Authorizer(self, user)
+  }
+
+  /// The authorization error for the command's caller, or nil if the command is allowed.
+  func rejection(of command: Command) -> StoreRejection? {
+    do throws(StoreRejection) {
+      try authorizer(for: command.caller)?.check(command)
+      return nil
+    } catch {
+      return error
+    }
+  }
+
+  /// The authorization error for `caller` making `request`, or nil if it is allowed.
+  func rejection(of request: ClientRequest, by caller: Caller?) -> StoreRejection? {
+    do throws(StoreRejection) {
+      try authorizer(for: caller)?.check(request)
+      return nil
+    } catch {
+      return error
+    }
+  }
+}
+
+extension Store {
+  /// The authorization error for `caller` making `request`, or nil if it is allowed. Writes are
+  /// authorized later, when they are applied.
+  public func refusal(of request: ClientRequest, by caller: Caller?) -> StoreRejection? {
+    contents.auth.isEnabled ? contents.rejection(of: request, by: caller) : nil
+  }
+
+  /// The users and roles that `caller` is allowed to see.
+  public func rights(for caller: Caller?) -> AuthView { contents.auth.view(for: caller) }
+}

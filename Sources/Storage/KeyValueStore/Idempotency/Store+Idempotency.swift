@@ -1,0 +1,93 @@
+internal import BinaryCodec
+internal import ClientProtocol
+internal import RaftTypes
+
+extension Store {
+  /// Executes a command at most once per idempotency key, and only if the lock it requires is held.
+  mutating func execute(_ command: Command) -> CommandResult {
+    guard let key = command.key else { return executeCheckingLock(command) }
+    switch contents.idempotency.deduplicate(
+      key, revision: contents.revision, for: command.caller?.name, at: level)
+    {
+    case .respond(let result): return result
+    case .new:
+      let result = executeCheckingLock(command)
+      // Do not cache temporary rejections, such as a full quota: a retry may succeed.
+      if case .refused(let rejection) = result.outcome, rejection.isTemporary { return result }
+      // A command that resolves its own idempotency key has already recorded that key.
+      if case .settle(key.name, _) = command.operation,
+        contents.level >= IdempotencyTable.uniqueKeysLevel,
+        contents.idempotency.contains(key.name, for: command.caller?.name, at: level)
+      {
+        return result
+      }
+      contents.idempotency.cache(result, for: key, of: command.caller?.name)
+      return result
+    }
+  }
+
+  private mutating func executeCheckingLock(_ command: Command) -> CommandResult {
+    if let lock = command.lock, !contents.isHeld(lock) { return result(.refused(.lockLost)) }
+    return execute(command.operation, for: command.caller?.name)
+  }
+
+  mutating func resolve(_ name: Bytes, sentAgo: UInt64, for user: String?) -> CommandResult {
+    guard !contents.idempotency.isOwned(name, butNotBy: user, at: level) else {
+      return result(.refused(.forbidden(.ownership)))
+    }
+    if contents.idempotency.status(of: name, sentAgo: sentAgo, for: user, at: level) == .unknown,
+      let rejection = contents.idempotency.quotaRejection(for: name, of: user, at: level)
+    {
+      return result(.refused(rejection))
+    }
+    return result(
+      .settled(contents.idempotency.resolve(name, sentAgo: sentAgo, by: user, at: level)))
+  }
+
+  mutating func execute(_ increment: Increment, at revision: Revision) -> CommandResult {
+    let existing = increment.key.withUnsafeBytes { contents.live.find(KeyPosition($0)) }
+    var number: Int64 = 0
+    if let existing {
+      let text = String(decoding: existing.value, as: UTF8.self)
+      guard let value = Int64(text) else { return result(.refused(.notANumber)) }
+      number = value
+    }
+    let (sum, overflow) = number.addingReportingOverflow(increment.amount)
+    guard !overflow else { return result(.refused(.numberTooLarge)) }
+    let lease = existing.flatMap { $0.info.hasLease ? LeaseID($0.lease) : nil }
+    _ = write(Put(key: increment.key, value: Array("\(sum)".utf8)[...], lease: lease), at: revision)
+    contents.revision = revision
+    return result(.added(sum))
+  }
+}
+
+extension StoreView {
+  /// The lock key whose create revision matches the fencing token in `lock`.
+  func lockRecord(of lock: LockGuard) -> VersionRecord? {
+    var found: VersionRecord?
+    forEachLive(in: lock.places) { record in
+      guard lock.isPlace(record.key), record.createRevision == lock.token.number else {
+        return true
+      }
+      found = record
+      return false
+    }
+    return found
+  }
+
+  /// Whether the token in `lock` belongs to a current holder: one of the N oldest contenders, where
+  /// N is stored in the oldest contender's value.
+  func isHeld(_ lock: LockGuard) -> Bool {
+    var contenders: [VersionRecord] = []
+    forEachLive(in: lock.places) { record in
+      if lock.isPlace(record.key) { contenders.append(record) }
+      return true
+    }
+    guard let first = contenders.min(by: { $0.createRevision < $1.createRevision }) else {
+      return false
+    }
+    let token = lock.token.number
+    return contenders.contains { $0.createRevision == token }
+      && contenders.count { $0.createRevision < token } < LockGuard.slots(Array(first.value)[...])
+  }
+}

@@ -1,0 +1,67 @@
+extension BTreeNode {
+  /// The index of the leaf's first record at or after `position`, or `count` if there is none.
+  @inline(__always)
+  func lowerBound(_ position: KeyPosition) -> Int {
+    let skip = info.skip
+    let keyPrefix = KeyOrder.keyPrefix(position.key, skip: skip)
+    let (count, keyPrefixes) = (info.count, keyPrefixes)
+    var low = countPrefixesBelow(keyPrefix)
+    guard low < count, keyPrefixes[low] == keyPrefix else { return low }
+    var high = endOfEqualPrefixes(keyPrefix, from: low, limit: count)
+    while low < high {
+      let middle = (low &+ high) >> 1
+      if positionOfRecord(at: middle).precedes(position, skip: skip) {
+        low = middle + 1
+      } else {
+        high = middle
+      }
+    }
+    return low
+  }
+
+  /// The index of the child whose key range contains `position`.
+  ///
+  /// - Parameter leftOf: whether to choose the left child when a separator equals `position`.
+  @inline(__always)
+  func child(of position: KeyPosition, leftOf: Bool = false) -> Int {
+    let skip = info.skip
+    let (last, keyPrefixes) = (info.count - 1, keyPrefixes)
+    let keyPrefix = KeyOrder.keyPrefix(position.key, skip: skip)
+    var low = countPrefixesBelow(keyPrefix)
+    guard low < last, keyPrefixes[low] == keyPrefix else { return low }
+    var high = endOfEqualPrefixes(keyPrefix, from: low, limit: last)
+    while low < high {
+      let middle = (low &+ high) >> 1
+      let separator = positionOfSeparator(at: middle)
+      let passes =
+        leftOf
+        ? separator.precedes(position, skip: skip) : !position.precedes(separator, skip: skip)
+      if passes { low = middle + 1 } else { high = middle }
+    }
+    return low
+  }
+
+  // The end of the run of prefixes equal to `keyPrefix` that begins at `start`.
+  @inline(__always)
+  private func endOfEqualPrefixes(_ keyPrefix: UInt64, from start: Int, limit: Int) -> Int {
+    let next = start &+ 1
+    guard next < limit, keyPrefixes[next] == keyPrefix else { return next }
+    return keyPrefix == .max ? limit : countPrefixesBelow(keyPrefix &+ 1)
+  }
+
+  // Counts the prefixes below `keyPrefix`: first among every eighth, then within one group of
+  // eight. Unlike binary search, this has no branch to mispredict and no dependent loads, so an
+  // uncached leaf costs one memory latency. Unused slots hold `UInt64.max` and are never counted.
+  @inline(__always)
+  private func countPrefixesBelow(_ keyPrefix: UInt64) -> Int {
+    let keyPrefixes = keyPrefixes
+    var start = 0
+    for eighth in 1...BTreeNode.capacity / 8 {
+      start &+= keyPrefixes[8 &* eighth &- 1] < keyPrefix ? 8 : 0
+    }
+    guard start < BTreeNode.capacity else { return start }
+    var below = start
+    for i in 0..<8 { below &+= keyPrefixes[start &+ i] < keyPrefix ? 1 : 0 }
+    return below
+  }
+}

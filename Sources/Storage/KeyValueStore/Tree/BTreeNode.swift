@@ -1,0 +1,148 @@
+struct BTreeNodeHeader {
+  /// The number of records in a leaf, or of children in a branch.
+  var count: Int
+  /// Zero for a leaf.
+  let height: Int
+  /// The length of the prefix common to all keys in this subtree, derived from its separators.
+  /// Comparisons skip these bytes.
+  var skip: Int
+}
+
+/// A B+tree node. A leaf holds records. A branch holds children, statistics for each, and
+/// separators between them. For each record or separator the node caches a *key prefix*: the eight
+/// key bytes after those common to the whole node. A search loads a record only when prefixes tie.
+///
+/// Nodes are copy-on-write: only a uniquely referenced node is modified, so a node reachable from a
+/// view never changes.
+///
+/// Layout, with `capacity` elements per region:
+///
+///     leaf    keyPrefixes | records
+///     branch  keyPrefixes | separators | children | childStats
+final class BTreeNode: ManagedBuffer<BTreeNodeHeader, UInt64> {
+  /// 64 key prefixes fill 8 cache lines, of which a search touches about 4. Copying a leaf costs 1
+  /// KiB and 64 retains.
+  static let capacity = 64
+
+  static func make(height: Int, skip: Int) -> BTreeNode {
+    let words = height == 0 ? 2 * capacity : 6 * capacity
+    let buffer = BTreeNode.create(minimumCapacity: words) { _ in
+      BTreeNodeHeader(count: 0, height: height, skip: skip)
+    }
+    let node = unsafeDowncast(buffer, to: BTreeNode.self)
+    node.clearPrefixes(from: 0)
+    return node
+  }
+
+  /// Sets the unused prefix slots from `start` on to `UInt64.max`, so that searches ignore them.
+  func clearPrefixes(from start: Int) {
+    (keyPrefixes + start).update(repeating: .max, count: BTreeNode.capacity - start)
+  }
+
+  deinit {
+    let count = info.count
+    if isLeaf {
+      records.deinitialize(count: count)
+    } else {
+      separators.deinitialize(count: max(0, count - 1))
+      children.deinitialize(count: count)
+    }
+  }
+
+  /// `header`, read and written through its address: as a stored property of a class it would be
+  /// checked for exclusive access at run time, which costs as much as the search of a node.
+  var info: BTreeNodeHeader {
+    get { withUnsafeMutablePointerToHeader { $0.pointee } }
+    set { withUnsafeMutablePointerToHeader { $0.pointee = newValue } }
+  }
+
+  var isLeaf: Bool { info.height == 0 }
+  var count: Int { info.count }
+  var isFull: Bool { info.count == BTreeNode.capacity }
+
+  // The pointer is valid while the node is alive. Every caller retains the node or its tree.
+  private func region<Value>(_ number: Int, of type: Value.Type) -> UnsafeMutablePointer<Value> {
+    withUnsafeMutablePointerToElements {
+      UnsafeMutableRawPointer($0 + number * BTreeNode.capacity).assumingMemoryBound(to: type)
+    }
+  }
+  var keyPrefixes: UnsafeMutablePointer<UInt64> { region(0, of: UInt64.self) }
+  var records: UnsafeMutablePointer<VersionRecord> { region(1, of: VersionRecord.self) }
+  var separators: UnsafeMutablePointer<SeparatorKey> { region(1, of: SeparatorKey.self) }
+  var children: UnsafeMutablePointer<BTreeNode> { region(2, of: BTreeNode.self) }
+  var childStats: UnsafeMutablePointer<SubtreeStats> { region(3, of: SubtreeStats.self) }
+
+  // A strong reference and an unmanaged one have the same layout: one word.
+  func unretainedChild(at index: Int) -> Unmanaged<BTreeNode> {
+    UnsafeRawPointer(children).load(
+      fromByteOffset: index * MemoryLayout<Unmanaged<BTreeNode>>.stride,
+      as: Unmanaged<BTreeNode>.self)
+  }
+
+  /// Valid while this leaf holds the record.
+  func unretainedRecord(at index: Int) -> Unmanaged<VersionRecord> {
+    UnsafeRawPointer(records).load(
+      fromByteOffset: index * MemoryLayout<Unmanaged<VersionRecord>>.stride,
+      as: Unmanaged<VersionRecord>.self)
+  }
+
+  /// Valid while this leaf holds the record.
+  func keyOfRecord(at index: Int) -> UnsafeRawBufferPointer {
+    unretainedRecord(at: index)._withUnsafeGuaranteedRef { $0.key }
+  }
+
+  /// Valid while this leaf holds the record.
+  func positionOfRecord(at index: Int) -> KeyPosition {
+    unretainedRecord(at: index)._withUnsafeGuaranteedRef { $0.position }
+  }
+
+  private func unretainedSeparator(at index: Int) -> Unmanaged<SeparatorKey> {
+    UnsafeRawPointer(separators).load(
+      fromByteOffset: index * MemoryLayout<Unmanaged<SeparatorKey>>.stride,
+      as: Unmanaged<SeparatorKey>.self)
+  }
+
+  /// Valid while this branch holds the separator.
+  func positionOfSeparator(at index: Int) -> KeyPosition {
+    unretainedSeparator(at: index)._withUnsafeGuaranteedRef { $0.position }
+  }
+
+  /// The number of records in the whole subtree.
+  var recordCount: Int { isLeaf ? count : (0..<count).reduce(0) { $0 + childStats[$1].records } }
+
+  /// The subtree's record count and size. For a leaf, this reads every record.
+  var stats: SubtreeStats {
+    guard isLeaf else { return (0..<count).reduce(into: SubtreeStats()) { $0 += childStats[$1] } }
+    return (0..<count).reduce(into: SubtreeStats()) { $0 += records[$1].stats }
+  }
+
+  func copy() -> BTreeNode {
+    let other = BTreeNode.make(height: info.height, skip: info.skip)
+    other.info.count = count
+    other.keyPrefixes.update(from: keyPrefixes, count: BTreeNode.capacity)
+    if isLeaf {
+      other.records.initialize(from: records, count: count)
+    } else {
+      other.separators.initialize(from: separators, count: max(0, count - 1))
+      other.children.initialize(from: children, count: count)
+      other.childStats.initialize(from: childStats, count: count)
+    }
+    return other
+  }
+
+  /// Recomputes the common prefix length and cached key prefixes after the node's bounding
+  /// separators change.
+  func rebuildPrefixes(low: UnsafePointer<SeparatorKey>?, high: UnsafePointer<SeparatorKey>?) {
+    let skip = SeparatorKey.commonPrefixLength(low, high)
+    info.skip = skip
+    if isLeaf {
+      for i in 0..<count { keyPrefixes[i] = KeyOrder.keyPrefix(records[i].key, skip: skip) }
+      clearPrefixes(from: count)
+    } else {
+      for i in 0..<max(0, count - 1) {
+        keyPrefixes[i] = KeyOrder.keyPrefix(separators[i].position.key, skip: skip)
+      }
+      clearPrefixes(from: max(0, count - 1))
+    }
+  }
+}

@@ -1,0 +1,88 @@
+internal import ClientProtocol
+public import RaftTypes
+
+// Compacted history is freed in small batches, so that no entry stalls a replica.
+extension Store {
+  /// The log time by which another entry is needed to keep freeing compacted history, or nil if
+  /// none is. The leader then proposes `Command.Operation.timePasses`.
+  public var nextDue: LogTime? {
+    let isDue =
+      garbage.isDue(
+        compacted: contents.compacted.number, keepsBoundaryDeletes: contents.keepsBoundaryDeletes)
+      || contents.deletions.nextDue.map { mayDropDeletion(of: $0) } ?? false
+    let pause = Limits.collectionBatch / Limits.collectedPerMillisecond
+    return isDue ? LogTime(milliseconds: contents.appliedTime.milliseconds + pause) : nil
+  }
+
+  /// Frees a batch of dropped versions that views no longer need. Call periodically. Does not
+  /// affect replicated state, so it needs no log entry.
+  public mutating func freeDropped() {
+    if reclaimer.hasPending { reclaimer.reclaim(&contents.epoch, limit: Limits.collectedWhenIdle) }
+    contents.index.trim(before: contents.compacted.number, limit: Limits.trimmedWhenIdle)
+  }
+
+  /// Compacts the history before `revision`. It becomes unreadable immediately, and subsequent
+  /// entries each free a bounded number of its records.
+  mutating func compact(to revision: Revision) -> CommandResult {
+    guard revision <= contents.revision else {
+      return result(.refused(.futureRevision(current: contents.revision)))
+    }
+    if revision == Revision(0), contents.level > .first { dropGarbage(Limits.collectedWhenIdle) }
+    guard revision > contents.compacted else {
+      return result(.refused(.compacted(oldest: contents.oldestRevision)))
+    }
+    contents.compacted = revision
+    return result(.compacted)
+  }
+
+  /// Drops a batch of compacted versions. Both inputs derive from the log, so all replicas drop the
+  /// same versions at the same entry.
+  ///
+  /// - Parameter elapsed: the milliseconds of log time since the previous entry.
+  /// - Parameter added: the number of versions that the entry added to the history.
+  mutating func collectGarbage(elapsed: UInt64, added: Int) {
+    let cappedElapsed = min(elapsed, Limits.collectionBatch / Limits.collectedPerMillisecond)
+    let batchSize =
+      Limits.collectedPerEntry + 2 * added + Int(cappedElapsed * Limits.collectedPerMillisecond)
+    dropGarbage(batchSize)
+  }
+
+  private mutating func dropGarbage(_ batchSize: Int) {
+    // The index also contains live versions, so it must be trimmed faster than garbage is dropped.
+    contents.index.trim(before: contents.compacted.number, limit: 4 * batchSize)
+    for _ in 0..<batchSize {
+      if dropDeletedKey() { continue }
+      guard let item = nextGarbage() else { break }
+      drop(item)
+    }
+    // Reclaim at twice the drop rate, so that a backlog held up by a view drains.
+    reclaimer.reclaim(&contents.epoch, limit: 2 * batchSize)
+  }
+
+  private mutating func nextGarbage() -> GarbageQueue.Item? {
+    garbage.pop(
+      compacted: contents.compacted.number, keepsBoundaryDeletes: contents.keepsBoundaryDeletes)
+  }
+
+  private mutating func drop(_ item: GarbageQueue.Item) {
+    let dropped: VersionRecord
+    switch item.target {
+    case .superseded:
+      guard let superseded = item.record.superseded else {
+        preconditionFailure("Store: garbage at \(contents.appliedIndex) is not in its chain")
+      }
+      dropped = superseded
+      reclaimer.append(item.record)
+    case .tombstone:
+      dropped = item.record
+      // If the key was recreated, the tombstone stays linked to the first new version until that is
+      // freed. Tombstones are never unlinked.
+      let position = KeyPosition(dropped.key)
+      if contents.tombstones.find(position) === dropped { _ = contents.tombstones.remove(position) }
+    }
+    contents.recordHash &-= dropped.stateHash
+    contents.historyBytes -= dropped.byteCount
+    contents.historyCount -= 1
+    contents.lastDropped = item
+  }
+}

@@ -1,0 +1,37 @@
+internal import ClientProtocol
+
+extension Store {
+  /// Bumps the revision above any that can have been issued, after a snapshot restore or a disaster
+  /// recovery.
+  ///
+  /// Clients may still hold lost revisions as fencing tokens, write conditions or watch positions,
+  /// so those must never be reused. The new revision is one million per second since 1970, far more
+  /// than a cluster can write, so each restore of the same backup starts higher. Keys keep their
+  /// revisions. Earlier history is marked compacted, so that a resuming watch detects the gap.
+  ///
+  /// Revisions stay below 2^53, as JavaScript clients require.
+  /// - Parameter second: the current Unix time, which must be the same on every node.
+  public mutating func resume(at second: UInt32) {
+    let first = UInt64(second) * Limits.revisionsPerSecond
+    let current = contents.revision.number
+    // If the revision is already ahead of the wall clock, because a clock is or was wrong, round up
+    // to the next fixed step.
+    let jump = Limits.revisionJump
+    let (later, overflow) = (current / jump + 1).multipliedReportingOverflow(by: jump)
+    contents.revision = Revision(first > current ? first : overflow ? current : later)
+    contents.compacted = contents.revision
+  }
+
+  /// Bumps and compacts to `revision` in a running cluster, to skip revisions issued by another
+  /// store.
+  mutating func raise(to revision: Revision) -> CommandResult {
+    guard revision.number <= Limits.raisedRevision else {
+      return result(.refused(.futureRevision(current: contents.revision)))
+    }
+    if revision > contents.revision {
+      contents.revision = revision
+      contents.compacted = revision
+    }
+    return result(.compacted)
+  }
+}

@@ -1,0 +1,19 @@
+// Type names of earlier releases, kept for source compatibility.
+
+@available(*, deprecated, renamed: "CorruptionReport")
+public typealias Damage = CorruptionReport
+
+@available(*, deprecated, renamed: "FileSystemError")
+public typealias FileFault = FileSystemError
+
+@available(*, deprecated, renamed: "LogError")
+public typealias LogFault = LogError
+
+@available(*, deprecated, renamed: "LogOpenResult")
+public typealias Opening = LogOpenResult
+
+@available(*, deprecated, renamed: "SnapshotFileRepairer")
+public typealias SnapshotMender = SnapshotFileRepairer
+
+@available(*, deprecated, renamed: "SpareSegmentJob")
+public typealias SpareOrder = SpareSegmentJob

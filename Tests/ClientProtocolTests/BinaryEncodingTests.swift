@@ -1,0 +1,114 @@
+import BinaryCodec
+import ClientProtocol
+import Determinism
+import TestTraits
+import Testing
+
+@Suite("Binary encoding of commands, results, calls and replies")
+struct BinaryEncodingTests {
+  static let seeds: [UInt64] = [1, 2, 3, 4]
+
+  @Test("every value round-trips", .optimized, arguments: seeds)
+  func roundTrip(seed: UInt64) throws {
+    var samples = SampleGenerator(seed: seed)
+    for _ in 0..<300 {
+      try expectRoundTrip(samples.command())
+      try expectRoundTrip(samples.result())
+      try expectRoundTrip(samples.query())
+      try expectRoundTrip(samples.page())
+      try expectRoundTrip(samples.keyValue())
+      try expectRoundTrip(samples.call())
+      try expectRoundTrip(samples.reply())
+      try expectRoundTrip(samples.error())
+      try expectRoundTrip(samples.status())
+      try expectRoundTrip(samples.nodeStatus())
+    }
+  }
+
+  @Test("encodedSize is an upper bound", arguments: seeds)
+  func encodedSizeBound(seed: UInt64) {
+    var samples = SampleGenerator(seed: seed)
+    for _ in 0..<300 {
+      let (command, reply, call) = (samples.command(), samples.reply(), samples.call())
+      #expect(command.encoded().count <= 1 + command.encodedSize)
+      #expect(reply.encoded().count <= 1 + reply.encodedSize)
+      #expect(call.encoded().count <= 1 + call.encodedSize)
+    }
+  }
+
+  @Test("input truncated at any offset is rejected", .optimized, arguments: seeds)
+  func truncated(seed: UInt64) {
+    var samples = SampleGenerator(seed: seed)
+    for _ in 0..<20 {
+      expectNoPrefixDecodes(samples.command())
+      expectNoPrefixDecodes(samples.reply())
+      expectNoPrefixDecodes(samples.call())
+    }
+  }
+
+  @Test("trailing bytes are rejected")
+  func trailing() {
+    var samples = SampleGenerator(seed: 5)
+    for _ in 0..<50 {
+      let bytes = samples.command().encoded() + [0]
+      #expect(throws: BinaryDecodingError.self) { try Command(decoding: bytes[...]) }
+    }
+  }
+
+  @Test("an unknown format version is rejected and reported")
+  func unknownVersion() {
+    var bytes = Command(.compact(Revision(7))).encoded()
+    bytes[0] = 2
+    #expect(throws: BinaryDecodingError.unknown("format version", value: 2)) {
+      try Command(decoding: bytes[...])
+    }
+  }
+
+  @Test("mutated input is either rejected or a canonical encoding", .optimized, arguments: seeds)
+  func damagedBytes(seed: UInt64) {
+    var samples = SampleGenerator(seed: seed)
+    for _ in 0..<400 {
+      expectCanonicalOrRejected(samples.command(), &samples.random)
+      expectCanonicalOrRejected(samples.reply(), &samples.random)
+      expectCanonicalOrRejected(samples.call(), &samples.random)
+    }
+  }
+
+  @Test("random bytes never trap", arguments: seeds)
+  func randomBytes(seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    for _ in 0..<3000 {
+      var bytes = (0..<random.below(80)).map { _ in
+        random.chance(1, in: 3) ? UInt8(random.below(6)) : UInt8(random.below(256))
+      }
+      if !bytes.isEmpty { bytes[0] = 1 }
+      if let command = try? Command(decoding: bytes[...]) { #expect(command.encoded() == bytes) }
+      if let reply = try? ClientReply(decoding: bytes[...]) { #expect(reply.encoded() == bytes) }
+      if let call = try? ClientCall(decoding: bytes[...]) { #expect(call.encoded() == bytes) }
+      if let result = try? CommandResult(decoding: bytes[...]) {
+        #expect(result.encoded() == bytes)
+      }
+    }
+  }
+
+  private func expectRoundTrip<Value: BinaryCoded & Equatable>(_ value: Value) throws {
+    #expect(try Value(decoding: value.encoded()[...]) == value)
+  }
+
+  private func expectNoPrefixDecodes<Value: BinaryCoded>(_ value: Value) {
+    let bytes = value.encoded()
+    for count in bytes.indices {
+      #expect(throws: BinaryDecodingError.self) { try Value(decoding: bytes[..<count]) }
+    }
+  }
+
+  private func expectCanonicalOrRejected<Value: BinaryCoded & Equatable>(
+    _ value: Value, _ random: inout SeededRandom
+  ) {
+    var bytes = value.encoded()
+    for _ in 0...random.below(3) {
+      bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
+    }
+    if let decoded = try? Value(decoding: bytes[...]) { #expect(decoded.encoded() == bytes) }
+  }
+}

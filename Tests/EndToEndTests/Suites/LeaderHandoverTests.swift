@@ -1,0 +1,86 @@
+import ClientProtocol
+import Glibc
+import KeyValueClient
+import RaftTypes
+import Testing
+
+extension EndToEnd {
+  @Suite("Leader handover")
+  struct LeaderHandoverTests {
+    @Test("SIGTERM hands over first: every write succeeds, is rejected, or is reported unknown")
+    func terminate() async throws {
+      try await Cluster.use { cluster in
+        let leader = try await cluster.leader()
+        let others = cluster.ids.filter { $0 != leader }
+        let clients = (others + others).map { cluster.client(at: cluster.endpoint($0)) }
+        let results = try await WriteWorkload.run(clients, prefix: "t") { writers in
+          try await writers.waitForProgress(by: 200)
+          #expect(try await cluster.stop(leader) == .exit(0))
+          try await writers.waitForProgress(by: 200)
+        }
+        for error in results.errors {
+          // A request that reaches the stopping node as it closes its socket gets no response.
+          let isRejected = error.outcome == .notApplied && error.retryable
+          #expect(isRejected || error.code == .connectionLost, "\(error)")
+        }
+        try await results.verify(on: cluster, prefix: "t")
+        #expect(try await cluster.leader() != leader)
+        #expect(cluster.log(of: leader).contains("handing over"))
+      }
+    }
+
+    @Test("repeated clean stops leave the data directory intact")
+    func intactAfterStop() async throws {
+      try await Cluster.use { cluster in
+        for _ in 1...3 {
+          for id in cluster.ids { try cluster.signal(id, SIGTERM) }
+          for id in cluster.ids {
+            #expect(try await cluster.process(id).waitForExit() == .exit(0))
+          }
+          for id in cluster.ids {
+            let verified = try await cluster.kvctl(["wal", "verify", cluster.directory(id)])
+            #expect(verified.code == 0, "\(verified.output)\(verified.errors)")
+          }
+          for id in cluster.ids { try cluster.start(id) }
+          try await cluster.waitUntilServing()
+        }
+      }
+    }
+
+    @Test("pitfall 44: kvctl transfers leadership to each node under write load")
+    func transfer() async throws {
+      try await Cluster.use { cluster in
+        let results = try await WriteWorkload.run(
+          cluster.ids.map { cluster.client(at: cluster.endpoint($0)) }, prefix: "m"
+        ) { writers in
+          for _ in 1...2 {
+            for id in cluster.ids {
+              try await writers.waitForProgress(by: 30)
+              let moved = try await cluster.ctl("leader", "move", "--to", "\(id)")
+              #expect(moved.code == 0, "\(moved.errors)")
+              let shown = try await cluster.ctl("leader", "show")
+              #expect(shown.output.hasPrefix("n\(id) "), "\(shown.output)\(shown.errors)")
+              try await writers.waitForProgress(by: 30)
+            }
+          }
+        }
+        for error in results.unknown { Issue.record("a transfer left a write unknown: \(error)") }
+        try await results.verify(on: cluster, prefix: "m")
+        try await cluster.waitForConvergence()
+      }
+    }
+
+    @Test("a transfer to a dead node fails, says so, and the leader goes on")
+    func transferToDeadNode() async throws {
+      try await Cluster.use { cluster in
+        let leader = try await cluster.leader()
+        let dead = leader % cluster.count + 1
+        try cluster.kill(dead)
+        let moved = try await cluster.ctl("leader", "move", "--to", "\(dead)")
+        #expect(moved.code != 0)
+        #expect(moved.hasOneErrorLine, "\(moved.errors)")
+        try await cluster.client.put("after", "x")
+      }
+    }
+  }
+}

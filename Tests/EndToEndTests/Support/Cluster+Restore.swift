@@ -1,0 +1,15 @@
+import KeyValueClient
+import Testing
+
+extension Cluster {
+  /// Makes the data directories from a snapshot, and starts the nodes.
+  func restore(_ snapshot: String) async throws {
+    let members = ids.map { "\($0)=\(peer($0))/\(endpoint($0))" }.joined(separator: ",")
+    let created = try await kvctl([
+      "snapshot", "restore", snapshot, "--data", data, "--members", members,
+    ])
+    try #require(created.code == 0, "\(created.errors)")
+    for id in ids { try start(id) }
+    try await waitUntilServing()
+  }
+}

@@ -1,0 +1,125 @@
+import ClientProtocol
+import ClientServices
+import EtcdAPI
+import KeyValueStore
+import LoopEnvironment
+import NIOCore
+import RaftTypes
+
+/// A single-node backend: a real store that applies every command immediately.
+final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
+  private(set) var store = Store()
+  private var watches: [StoreWatch] = []
+  var leader: NodeID? = NodeID(1)
+
+  /// Runs before each request, so that a test can simulate concurrent clients.
+  var beforeRequest: (ClientRequest) -> Void = { _ in }
+
+  init(level: FeatureLevel = .newest) {
+    _ = store.apply(
+      Entry(
+        position: LogPosition(term: Term(1), index: LogIndex(1)), logTime: .zero,
+        payload: .level(level)))
+  }
+
+  let cluster: ClusterID? = ClusterID(7, epoch: 1)
+  var oldestRevision: Revision { store.oldestRevision }
+  let isEncrypted = false
+  /// Runs before the API takes a store view, so that a test can simulate concurrent clients.
+  var beforeView: () -> Void = {}
+  /// If non-nil, offloaded work is queued here instead of running inline.
+  var offloaded: [() -> Void]?
+  var warnings: [String] = []
+  var snapshotChunks: [[UInt8]] = []
+  private(set) var snapshotsSent = 0
+
+  let memory: (used: UInt64, limit: UInt64) = (300, 4000)
+
+  var view: AccessControlledView {
+    beforeView()
+    return AccessControlledView(store.view())
+  }
+
+  func offload<Value: Sendable>(
+    _ work: @escaping @Sendable () -> Value, _ completion: @escaping (Value) -> Void
+  ) {
+    if offloaded == nil { completion(work()) } else { offloaded?.append { completion(work()) } }
+  }
+
+  private struct FakeSnapshotContent: SnapshotContent {
+    let estimatedSize = 0
+    var rest: ArraySlice<[UInt8]>
+
+    mutating func next() -> [UInt8]? { rest.popFirst() }
+  }
+
+  func snapshot(of view: StoreView) -> (any SnapshotContent)? {
+    FakeSnapshotContent(rest: snapshotChunks[...])
+  }
+  func didSendSnapshot() { snapshotsSent += 1 }
+
+  var header: ReplyHeader {
+    ReplyHeader(
+      node: NodeID(1), term: Term(2), index: store.appliedIndex, revision: store.revision)
+  }
+
+  var ownStatus: NodeStatus {
+    var status = NodeStatus(
+      id: NodeID(1), pid: 1, clientAddress: "127.0.0.1:1", peerAddress: "127.0.0.1:2",
+      role: .leader, term: Term(2), lastIndex: store.appliedIndex, commitIndex: store.appliedIndex,
+      appliedIndex: store.appliedIndex, snapshotIndex: .zero, stateHash: store.stateHash,
+      revision: store.revision, keys: 0, diskBytes: 0, reachable: true)
+    status.remarks = warnings
+    return status
+  }
+
+  func submit(_ call: ClientCall, from receiver: any ReplyReceiver, tag: UInt64) {
+    beforeRequest(call.request)
+    let body = perform(call.request, as: call.caller)
+    receiver.deliver(ClientReply(stamp: header, body: body), tag: tag)
+    for watch in watches { watch.poll() }
+  }
+
+  /// Applies a write directly, as if from another client.
+  func apply(_ operation: Command.Operation) {
+    _ = perform(.write(Command(operation).encoded()[...]), as: store.asksWhoCalls ? .cluster : nil)
+  }
+
+  private func perform(_ request: ClientRequest, as caller: Caller?) -> ClientReply.Body {
+    do throws(StoreRejection) {
+      switch request {
+      case .write(let command):
+        let bytes = caller.map { Command.signed(command, by: $0) } ?? command
+        return .written(store.apply(bytes, at: store.appliedIndex.next, time: store.appliedTime))
+      case .read(let query, _): return .range(try store.read(query))
+      case .examine(.lease(let id, let key), _):
+        guard let found = store.lease(id, keysAfter: key) else { throw .leaseNotFound(id) }
+        return .found(found)
+      case .examine(.leases(let after), _):
+        let page = store.leases(after: after)
+        return .found(.leases(page.leases, more: page.more))
+      case .examine, .transferLeadership, .takeSnapshot, .clusterStatus, .changeMembership,
+        .membership, .raiseLevel, .watch, .awaitChange, .services:
+        return .failed(
+          ClientError(.badRequest, "not served here", outcome: .notApplied, retryable: false))
+      }
+    } catch {
+      return .failed(ClientError(error))
+    }
+  }
+
+  func subscribe(_ call: ClientCall, for subscriber: any Subscriber) -> any Subscription {
+    let watch = StoreWatch(call.request, self, subscriber)
+    watches.append(watch)
+    return watch
+  }
+
+  func remove(_ watch: StoreWatch) { watches.removeAll { $0 === watch } }
+}
+
+extension EtcdServer {
+  convenience init(on loop: any EventLoop, port: SingleNodePort, settings: EtcdSettings = .init()) {
+    let services = Services(port: port, environment: EventLoopEnvironment(loop))
+    self.init(on: loop, port: port, services: services, settings: settings)
+  }
+}

@@ -1,0 +1,93 @@
+import BinaryCodec
+import Determinism
+import JSONText
+import NIOCore
+import NIOHPACK
+import Testing
+
+@testable import EtcdAPI
+
+@Suite("Protobuf and its frames")
+struct WireFormatTests {
+  @Test("random fields round-trip", arguments: 1...50 as ClosedRange<UInt64>)
+  func roundTrip(seed: UInt64) throws {
+    var random = SeededRandom(seed: seed)
+    var writer = ProtobufWriter()
+    var expected: [(Int, UInt64?, Int)] = []
+    for _ in 0..<20 {
+      let field = Int(random.next() % 100) + 1
+      if random.next() % 2 == 0 {
+        let number = random.next() >> (random.next() % 64)
+        writer.writeElement(field, number)
+        expected.append((field, number, 0))
+      } else {
+        let count = Int(random.next() % 300)
+        writer.write(field) { $0.writeElement(1, [UInt8](repeating: 7, count: count)[...]) }
+        expected.append((field, nil, count))
+      }
+    }
+    var reader = ProtobufReader(writer.bytes[...])
+    for (number, value, count) in expected {
+      let field = try #require(try reader.next())
+      #expect(field.number == number)
+      if let value {
+        #expect(try field.uint64() == value)
+      } else {
+        var inner = ProtobufReader(try field.bytes())
+        #expect(try inner.next()?.bytes().count == count)
+      }
+    }
+    #expect(try reader.next() == nil)
+  }
+
+  @Test(
+    "any bytes are read or refused, and nothing traps", arguments: 1...300 as ClosedRange<UInt64>)
+  func randomBytes(seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    let bytes = (0..<Int(random.next() % 40)).map { _ in UInt8(truncatingIfNeeded: random.next()) }
+    _ = try? TxnRequest(bytes[...])
+    _ = try? WatchRequest(bytes[...])
+    var json = JSONWriter()
+    try? MessageSchema.txnRequest.write(bytes[...], to: &json)
+    var decoder = MessageDecoder()
+    decoder.add(ByteBuffer(bytes: bytes))
+    _ = try? decoder.next()
+  }
+
+  @Test("transaction nesting is limited")
+  func depth() {
+    var message: [UInt8] = []
+    for _ in 0..<100 {
+      var writer = ProtobufWriter()
+      writer.write(2) { $0.writeElement(4, message[...]) }
+      message = writer.bytes
+    }
+    #expect(throws: GRPCStatus.tooManySteps) { try TxnRequest(message[...]) }
+  }
+
+  @Test("the decoder handles split and coalesced messages")
+  func frames() throws {
+    var decoder = MessageDecoder()
+    let frames: [UInt8] = [0, 0, 0, 0, 2, 8, 9, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 5]
+    var messages: [[UInt8]] = []
+    for byte in frames {
+      decoder.add(ByteBuffer(bytes: [byte]))
+      while let message = try decoder.next() { messages.append(Array(message)) }
+    }
+    decoder.add(ByteBuffer(bytes: frames))
+    while let message = try decoder.next() { messages.append(Array(message)) }
+    #expect(messages == [[8, 9], [], [5], [8, 9], [], [5]])
+    decoder.add(ByteBuffer(bytes: [0, 255, 0, 0, 0]))
+    #expect(throws: GRPCStatus.self) { try decoder.next() }
+  }
+
+  @Test("a timeout has a unit and eight digits at most")
+  func timeout() throws {
+    #expect(try GRPCRequestHead(["grpc-timeout": "10S"]).timeout() == 10_000)
+    #expect(try GRPCRequestHead(["grpc-timeout": "99999999H"]).timeout() == .max)
+    #expect(try GRPCRequestHead(["grpc-timeout": "5n"]).timeout() == 1)
+    for text in ["", "S", "10", "-1S", "999999999S", "5x"] {
+      #expect(throws: GRPCStatus.self) { try GRPCRequestHead(["grpc-timeout": text]).timeout() }
+    }
+  }
+}

@@ -1,0 +1,94 @@
+import BinaryCodec
+import Determinism
+import GuardProtocol
+import NetworkTypes
+import RaftTypes
+
+/// Generates random guard protocol messages from a seed.
+struct RandomMessageGenerator {
+  var random: SeededRandom
+
+  init(seed: UInt64) { random = SeededRandom(seed: seed) }
+
+  mutating func bytes(_ count: Int) -> [UInt8] {
+    (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
+  }
+
+  mutating func address(_ count: Int? = nil) -> IPAddress {
+    let count = count ?? (random.chance(1, in: 2) ? 4 : 16)
+    return IPAddress(bytes: bytes(count)) ?? .unspecified(.v4)
+  }
+
+  mutating func hardware() throws -> HardwareAddress {
+    guard let address = HardwareAddress(bytes: bytes(6)) else {
+      throw BinaryDecodingError.trailing(0)
+    }
+    return address
+  }
+
+  mutating func term() -> Term { Term(random.next() >> random.below(64)) }
+
+  mutating func instant() -> Instant { Instant(nanoseconds: random.next()) }
+
+  mutating func message() -> String { String(repeating: "ü", count: Int(random.below(200))) }
+
+  mutating func hello() -> GuardHello {
+    var interfaceAddresses: [GuardHello.InterfaceAddress] = []
+    for number in 0...random.below(UInt64(Limits.addresses)) {
+      interfaceAddresses.append(.init(address: address(), interface: "eth\(number)"))
+    }
+    let span = Limits.lifetimeSeconds
+    return GuardHello(
+      cluster: ClusterID(random.next(), epoch: random.next()), node: NodeID(random.next()),
+      addresses: interfaceAddresses, lifetimeSeconds: UInt8(random.below(59)) + span.lowerBound,
+      port: UInt16(random.below(65_535)) + 1)
+  }
+
+  mutating func flow() -> Flow {
+    let count = random.chance(1, in: 2) ? 4 : 16
+    return Flow(
+      local: address(count), localPort: UInt16(truncatingIfNeeded: random.next()),
+      remote: address(count), remotePort: UInt16(truncatingIfNeeded: random.next()))
+  }
+
+  mutating func request() -> GuardRequest {
+    switch random.below(8) {
+    case 0: .hello(hello())
+    case 1: .probe
+    case 2: .claim(term(), until: instant())
+    case 3: .renew(term(), until: instant())
+    case 4: .release(term())
+    case 5: .announce(term())
+    case 6: .releaseNotice(Array(bytes(Int(random.below(200)))))
+    default: .tickle((0..<random.below(9)).map { _ in flow() })
+    }
+  }
+
+  mutating func reply() throws -> GuardReply {
+    switch random.below(9) {
+    case 0:
+      try .ready(
+        (0...random.below(UInt64(Limits.addresses) - 1)).map { _ in
+          let tier: GuardFencingTier = random.chance(1, in: 2) ? .fence : .lifetimeOnly(message())
+          return GuardedAddressStatus(tier: tier, hardware: try hardware())
+        })
+    case 1: .unusable(message())
+    case 2: .claimed(term())
+    case 3: .refused(term(), try rejection())
+    case 4: .released(term())
+    case 5: .lost(term(), [.carrier, .deleted, .expired][Int(random.below(3))])
+    case 6: .announced(term(), at: instant())
+    case 7: .carrier(random.chance(1, in: 2))
+    default: .conflict(address(), try hardware())
+    }
+  }
+
+  private mutating func rejection() throws -> GuardRejection {
+    switch random.below(4) {
+    case 0: .staleTerm(known: term())
+    case 1: .late
+    case 2: .conflict(try hardware())
+    default: .unavailable(message())
+    }
+  }
+}

@@ -1,0 +1,87 @@
+import ClientProtocol
+import TestTraits
+import Testing
+
+@testable import KeyValueClient
+
+/// The status response of a cluster at this feature level.
+private func status(level: Int) -> ScriptedServer.Action { .ok(#"{"level":\#(level),"nodes":[]}"#) }
+
+extension ScriptedServer.ReceivedRequest {
+  /// The value of the `Idempotency-Key` header.
+  fileprivate var idempotencyKey: Substring? {
+    text.split(separator: "\r\n").first { $0.hasPrefix("Idempotency-Key: ") }?.dropFirst(17)
+  }
+}
+
+@Suite("Exactly-once writes with idempotency keys", .serialized, .realTime)
+struct IdempotentWriteTests {
+  @Test("a write whose reply was lost is retried with the same key")
+  func retriesWithSameKey() async throws {
+    let server = try await ScriptedServer.start { _, request in
+      if request.line.hasPrefix("GET") { return status(level: 2) }
+      return .rawThenReset("")
+    }
+    let other = try await ScriptedServer.start { _, _ in .ok(#"{"revision":7}"#) }
+    let response = try await KeyValueClient.of([server, other]).put(
+      ClientFixtures.key, ClientFixtures.value)
+    #expect(response.revision == Revision(7))
+    let keys = (server.requests + other.requests).filter { $0.line.hasPrefix("PUT") }.map(
+      \.idempotencyKey)
+    #expect(keys.count == 2)
+    #expect(keys[0] != nil)
+    #expect(keys[0] == keys[1])
+  }
+
+  @Test("a write is not retried if the cluster does not support idempotency keys")
+  func olderCluster() async throws {
+    let server = try await ScriptedServer.start { _, request in
+      request.line.hasPrefix("GET") ? status(level: 1) : .rawThenReset("")
+    }
+    let error = await failure { () throws(ClientError) in
+      try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value)
+    }
+    #expect(error?.outcome == .unknown)
+    #expect(server.writeCount == 1)
+  }
+
+  @Test(
+    "after a key is rejected, this and later writes are sent without one",
+    arguments: [
+      (500, "internal_error", "a node of another version refused the command"),
+      (429, "overloaded", "no room for another Idempotency-Key"),
+    ])
+  func refused(status: Int, code: String, message: String) async throws {
+    let server = try await ScriptedServer.start { _, request in
+      guard request.idempotencyKey != nil else { return .ok(#"{"revision":7}"#) }
+      return .reply(
+        status,
+        """
+        {"error":{"code":"\(code)","message":"\(message)","outcome":"not_applied",\
+        "retryable":false}}
+        """, headers: [])
+    }
+    let client = KeyValueClient.of([server])
+    try await client.put(ClientFixtures.key, ClientFixtures.value)
+    try await client.put(ClientFixtures.key, ClientFixtures.value)
+    #expect(server.requests.map { $0.idempotencyKey != nil } == [true, false, false])
+  }
+
+  @Test("each write has a unique idempotency key")
+  func uniqueKeys() async throws {
+    let server = try await ScriptedServer.start { _, _ in .ok(#"{"revision":7}"#) }
+    let client = KeyValueClient.of([server])
+    for _ in 1...50 { try await client.put(ClientFixtures.key, ClientFixtures.value) }
+    #expect(Set(server.requests.compactMap(\.idempotencyKey)).count == 50)
+  }
+
+  @Test("a client rate-limits its idempotency keys")
+  func rateLimit() {
+    let keys = IdempotencyKeyGenerator()
+    let start = ContinuousClock.now
+    let burst = (0..<5000).count { _ in keys.next(at: start) != nil }
+    #expect(burst == Limits.idempotencyKeyBurst)
+    let later = (0..<5000).count { _ in keys.next(at: start + .seconds(10)) != nil }
+    #expect(later == 10 * Limits.idempotencyKeysPerSecond)
+  }
+}

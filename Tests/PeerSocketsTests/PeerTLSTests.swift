@@ -1,0 +1,116 @@
+import BinaryCodec
+import Determinism
+import Glibc
+import NIOCore
+import PeerProtocol
+import PeerSockets
+import RaftTypes
+import TestTraits
+import Testing
+
+@Suite("Encrypted connections between members", .serialized, .realTime, .timeLimit(.minutes(1)))
+struct PeerTLSTests {
+  @Test("frames are delivered over TLS, and plaintext peers are rejected")
+  func frames() async throws {
+    try await withCluster(2, security: TestPeerTLS.perNode) { nodes, ports in
+      try await nodes[0].withHub { hub, _ in
+        hub.send(heartbeat(9, from: NodeID(1), to: NodeID(2)), to: NodeID(2))
+        hub.flush()
+      }
+      try await nodes[1].waitForEvents { !$0.received.isEmpty }
+      let plain = try await RawPeer(to: try #require(ports[2]))
+      try await plain.sendHello(as: 1, to: 2)
+      #expect(try await plain.responseAfterClose() == nil)
+    }
+  }
+
+  @Test("node 2's certificate cannot be used as node 3, as dialer or acceptor")
+  func impostor() async throws {
+    let victim = try await TestPeerNode(1, security: TestPeerTLS(1))
+    let impersonator = try await TestPeerNode(3, security: TestPeerTLS(2))
+    let ports = [1: try await victim.listen(), 3: try await impersonator.listen()]
+    let all = members([1: ports[1] ?? 0, 3: ports[3] ?? 0])
+    try await victim.setPeers(all)
+    try await impersonator.setPeers(all)
+    try await victim.waitForEvents { recorder in
+      recorder.failures.contains { "\($0)".contains("certificate of node 2") }
+    }
+    try await impersonator.waitForEvents { !$0.failures.isEmpty }
+    #expect(try await victim.withHub { $1.connected.isEmpty })
+    #expect(try await impersonator.withHub { $1.connected.isEmpty })
+    try await victim.close()
+    try await impersonator.close()
+  }
+
+  @Test("a removed member's certificate is rejected, whatever membership it claims")
+  func removed() async throws {
+    let member = try await TestPeerNode(1, security: TestPeerTLS(1))
+    let port = try await member.listen()
+    try await member.withHub { hub, _ in
+      hub.setPeers(members([1: port]), configuration: LogIndex(50))
+    }
+    for (since, isAccepted) in [(49, false), (50, true)] as [(UInt64, Bool)] {
+      let other = try await TestPeerNode(2, security: TestPeerTLS(2, since: since))
+      let own = try await other.listen()
+      try await other.withHub { hub, _ in
+        hub.setPeers(members([1: port, 2: own]), configuration: LogIndex(99))
+      }
+      try await other.waitForEvents { isAccepted ? !$0.connected.isEmpty : !$0.failures.isEmpty }
+      if !isAccepted {
+        #expect(
+          try await other.withHub { $1.failures.contains { "\($0)".contains("not a member") } })
+      }
+      try await other.close()
+    }
+    try await member.close()
+  }
+
+  @Test("nodes with and without TLS connect during a migration")
+  func migration() async throws {
+    try await withCluster(3, security: TestPeerTLS.midMigration) { nodes, _ in
+      for (from, to) in [(0, 1), (1, 0), (1, 2)] {
+        let (sender, receiver) = (nodes[from].id, nodes[to].id)
+        try await nodes[from].withHub { hub, _ in
+          hub.send(heartbeat(7, from: sender, to: receiver), to: receiver)
+          hub.flush()
+        }
+        try await nodes[to].waitForEvents { $0.received.contains { $0.peer == sender } }
+      }
+    }
+  }
+
+  @Test(
+    "a release notice on a TLS connection needs a valid signature",
+    arguments: [true, false])
+  func releaseNotice(isGenuine: Bool) async throws {
+    try await withCluster(2, security: TestPeerTLS.perNode) { nodes, _ in
+      try await nodes[0].waitForHub { $0.guardedSockets.count == 1 }
+      let (guardSocket, notice) = try await nodes[0].withHub { hub, _ in
+        (dup(hub.guardedSockets.first ?? -1), hub.encodeReleaseNotice(.addressReleased(Term(7))))
+      }
+      #expect(notice.count <= 256, "what a guard takes")
+      var bytes = notice
+      if !isGenuine {
+        // Forge a notice for another term with the genuine notice's signature.
+        let frame = PeerFrame.addressReleased(Term(8))
+        var decoder = FrameDecoder(limit: 1024)
+        decoder.feed(notice[...])
+        let first = try SignedReleaseNotice(try #require(try decoder.next()))
+        var writer = ByteWriter()
+        SignedReleaseNotice(frame, signature: first.signature).write(to: &writer)
+        bytes = writer.bytes
+      }
+      #expect(write(guardSocket, bytes, bytes.count) == bytes.count)
+      if isGenuine {
+        try await nodes[1].waitForEvents {
+          $0.received.contains { $0.frame == .addressReleased(Term(7)) }
+        }
+      } else {
+        // The receiver closes the connection, and the node reconnects.
+        try await nodes[0].waitForHub { $0.guardedSockets.isEmpty }
+        #expect(try await nodes[1].withHub { $1.received.isEmpty })
+      }
+      Glibc.close(guardSocket)
+    }
+  }
+}

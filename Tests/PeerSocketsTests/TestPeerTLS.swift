@@ -1,0 +1,49 @@
+import Certificates
+import Foundation
+import NIOCore
+import PeerSockets
+import RaftTypes
+
+/// Peer TLS with node certificates issued by a shared test CA.
+final class TestPeerTLS: PeerSecurity, Sendable {
+  let allowsPlaintext: Bool
+  private let certificates: NodeCertificates
+
+  static let ca = Result { try CertificateAuthority(at: Date()) }
+
+  /// - Parameters:
+  ///   - holder: The node ID in the certificate.
+  ///   - since: The membership index at the time of issue.
+  init(_ holder: UInt64, since: UInt64 = 0, allowsPlain: Bool = false) throws {
+    let data = NSTemporaryDirectory() + "quoin-peers-\(UUID().uuidString)"
+    try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(atPath: data) }
+    let directory = CertificateDirectory(in: data)
+    try directory.write(
+      Self.ca.get(), for: .node(holder, since: since), hosts: [], at: Date())
+    certificates = try NodeCertificates(
+      TLSOptions(directory: directory, node: holder, hosts: []), at: Date())
+    self.allowsPlaintext = allowsPlain
+  }
+
+  /// Each node has its own certificate.
+  static func perNode(_ node: UInt64) throws -> TestPeerTLS? { try TestPeerTLS(node) }
+
+  /// A cluster that is migrating to TLS: node 1 still uses plaintext.
+  static func midMigration(_ node: UInt64) throws -> TestPeerTLS? {
+    node == 1 ? nil : try TestPeerTLS(node, allowsPlain: true)
+  }
+
+  func makeServerHandler() throws -> any ChannelHandler { try certificates.makePeerServerHandler() }
+  func makeClientHandler() throws -> any ChannelHandler { try certificates.makePeerClientHandler() }
+  func sign(_ bytes: [UInt8]) -> [UInt8]? { certificates.sign(bytes) }
+
+  func peer(on channel: any Channel) -> VerifiedPeer? {
+    guard let verified = NodeCertificates.identity(on: channel),
+      case .node(let number, let since) = verified.identity
+    else { return nil }
+    return VerifiedPeer(node: NodeID(number), since: LogIndex(since)) {
+      verified.verify($0, with: $1)
+    }
+  }
+}

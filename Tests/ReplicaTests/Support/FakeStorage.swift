@@ -1,0 +1,78 @@
+import BinaryCodec
+import KeyValueStore
+import RaftCore
+import RaftTypes
+import Replica
+
+/// In-memory storage that completes jobs immediately unless a test stalls it.
+struct FakeStorage {
+  /// While true, no job completes.
+  var isStalled = false
+  private(set) var waiting: [StorageJob] = []
+  private(set) var hardState = HardState.blank
+  private(set) var base = LogPosition.origin
+  private(set) var entries: [Entry] = []
+  var snapshot: (SnapshotDescriptor, StoreView)?
+
+  var last: LogPosition { entries.last?.position ?? base }
+
+  init(genesis: Entry) { entries = [genesis] }
+
+  mutating func submit(_ jobs: [StorageJob]) { waiting += jobs }
+
+  /// Runs the queued jobs and returns their completions.
+  mutating func runPendingJobs() -> [ReplicaInput] {
+    guard !isStalled else { return [] }
+    let jobs = waiting
+    waiting = []
+    return jobs.compactMap { job in
+      switch job {
+      case .hardState(let saved):
+        hardState = saved
+        return .hardStateSaved(saved)
+      case .log(let write):
+        perform(write.change)
+        return .logSynced(LogCompletion(sequence: write.sequence, position: last))
+      case .compact, .restore: return nil
+      }
+    }
+  }
+
+  /// Simulates a power failure, which discards the queued jobs.
+  mutating func crash() { waiting = [] }
+
+  private mutating func perform(_ change: LogWrite.Change) {
+    switch change {
+    case .append(let new):
+      entries.removeAll { $0.index >= (new.first?.index ?? .zero) }
+      entries += new
+    case .fill: break
+    case .reset(let snapshot):
+      base = snapshot.position
+      entries = []
+    }
+  }
+
+  var recovered: RecoveredRaftState {
+    RecoveredRaftState(
+      ballot: hardState, incarnation: DiskIncarnation(1), snapshot: snapshot?.0, base: base,
+      slots: entries.map { .entry($0) })
+  }
+
+  /// The state of the snapshot, as a node loads it.
+  var store: Store {
+    guard let (descriptor, view) = snapshot else { return Store() }
+    return Self.load(view, descriptor)
+  }
+
+  /// Builds a store by encoding and decoding a snapshot of `view`.
+  static func load(_ view: StoreView, _ descriptor: SnapshotDescriptor) -> Store {
+    do throws(SnapshotError) {
+      var decoder = SnapshotDecoder()
+      for chunk in SnapshotEncoder(view) { try decoder.consume(chunk[...]) }
+      return try decoder.finish(stateHash: descriptor.stateHash)
+    } catch {
+      preconditionFailure("a snapshot does not load: \(error)")
+    }
+  }
+}

@@ -1,0 +1,11 @@
+/// Runs a lint rule on a synthetic source file.
+enum LintFixture {
+  static let deterministicPath = "Sources/Raft/Replica/Sample.swift"
+  static let ioPath = "Sources/Server/NodeRuntime/Sample.swift"
+
+  /// The lines at which `rule` fires.
+  static func lines(_ rule: LintRule, _ text: String, at path: String = deterministicPath) -> [Int]
+  {
+    rule.findings(SourceFile(path: path, text: text)).map(\.line)
+  }
+}

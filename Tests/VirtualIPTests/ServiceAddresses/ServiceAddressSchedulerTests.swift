@@ -1,0 +1,62 @@
+import ClientProtocol
+import Determinism
+import NetworkTypes
+import RaftTypes
+import Testing
+
+@testable import VirtualIP
+
+@Suite("Service address scheduler")
+struct ServiceAddressSchedulerTests {
+  @Test(
+    "a cluster's first address waits for its preferred node, and not for ever",
+    arguments: [true, false])
+  func preferred(isPresent: Bool) {
+    let address = IPAddress(bytes: [10, 0, 0, 1]) ?? .unspecified(.v4)
+    var service = ServiceAddress(address, name: "web", policy: .spread)
+    service.nodes = [NodeID(2), NodeID(1)]
+    let entries = [ServiceAddressEntry(service)]
+    let times = ServiceAddressTiming(
+      maxElectionTimeout: .milliseconds(600), heartbeat: .milliseconds(50))
+    var report = CandidateReport(life: 1, linger: times.sublease)
+    report.health[address] = ServiceHealth(.healthy)
+    var scheduler = ServiceAddressScheduler(times)
+    scheduler.becomeLeader(Term(1), at: Instant(nanoseconds: 0))
+
+    var now = Instant(nanoseconds: 60_000_000_000)
+    _ = scheduler.handleReport(report, from: NodeID(1), entries, at: now)
+    let early = scheduler.decide(entries, drained: [], leader: NodeID(1), at: now)
+    #expect(early.isEmpty)
+
+    let node = NodeID(isPresent ? 2 : 1)
+    if !isPresent { now = now + times.reportTimeout }
+    _ = scheduler.handleReport(report, from: node, entries, at: now)
+    let late = scheduler.decide(entries, drained: [], leader: NodeID(1), at: now)
+    let assignment = ServiceAddressOperation.Assignment(
+      node: node, life: 1, linger: times.sublease, reason: .free)
+    #expect(late == [ServiceAddressOperation.pass(address, over: nil, next: assignment)])
+  }
+
+  @Test("a node gets no second address of a pool while the first is on its way through the log")
+  func pendingAssignment() {
+    let addresses = (1...2).compactMap { IPAddress(bytes: [10, 0, 0, $0]) }
+    let entries = addresses.map {
+      ServiceAddressEntry(ServiceAddress($0, name: "db", policy: .pool))
+    }
+    let times = ServiceAddressTiming(
+      maxElectionTimeout: .milliseconds(600), heartbeat: .milliseconds(50))
+    var report = CandidateReport(life: 1, linger: times.sublease)
+    for address in addresses { report.health[address] = ServiceHealth(.healthy) }
+    var scheduler = ServiceAddressScheduler(times)
+    scheduler.becomeLeader(Term(1), at: Instant(nanoseconds: 0))
+
+    let now = Instant(nanoseconds: 60_000_000_000)
+    for (address, node) in zip(addresses, [NodeID(2), NodeID(1)]) {
+      _ = scheduler.handleReport(report, from: node, entries, at: now)
+      let decided = scheduler.decide(entries, drained: [], leader: NodeID(1), at: now)
+      let assignment = ServiceAddressOperation.Assignment(
+        node: node, life: 1, linger: times.sublease, reason: .free)
+      #expect(decided == [ServiceAddressOperation.pass(address, over: nil, next: assignment)])
+    }
+  }
+}

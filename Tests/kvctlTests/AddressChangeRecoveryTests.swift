@@ -1,0 +1,44 @@
+import NetworkTypes
+import NodeConfig
+import RaftTypes
+import Testing
+
+@testable import ClusterAdmin
+@testable import kvctl
+
+@Suite("A plan for machines with other addresses")
+struct AddressChangeRecoveryTests {
+  typealias Fixtures = RecoveryFixtures
+
+  @Test(
+    "intact disks on readdressed machines need only an address update")
+  func moved() throws {
+    func configured(_ node: UInt64, _ peer: String) throws -> SurvivingReplica {
+      var copy = Fixtures.replica(node, [0, 1])
+      copy.configuration = BasicNodeConfiguration(
+        id: node, data: "/d", client: try #require(HostPort("10.1.0.\(node):7379")),
+        peer: try #require(HostPort(peer)), virtualAddress: nil)
+      return copy
+    }
+    // The membership names h1:1, h2:1 and h3:1.
+    let plan = try RecoveryPlan([
+      configured(1, "new1:1"), configured(2, "h2:1"), configured(3, "h3:2"),
+    ])
+    #expect(plan.moved.map(\.member.id) == [NodeID(1), NodeID(3)])
+    let text = plan.lines(try ReplayedState(plan)).joined(separator: "\n")
+    #expect(text.contains("node 1 listens at new1:1, but the others expect it at h1:1"))
+    #expect(!text.contains("start their nodes"))
+    #expect(
+      text.contains(
+        "recover address n1 n2 n3 --members "
+          + "1=new1:1/10.1.0.1:7379,2=h2:1/h2:2,3=h3:2/10.1.0.3:7379"))
+    // Neither node counts as moved: a wildcard matches any address, and a host name may resolve to
+    // the configured IP.
+    let same = try RecoveryPlan([configured(1, "0.0.0.0:1"), configured(2, "10.0.0.2:1")])
+    #expect(same.moved.isEmpty)
+    #expect(
+      same.lines(try ReplayedState(same)).contains {
+        $0.contains("their peer addresses")
+      })
+  }
+}

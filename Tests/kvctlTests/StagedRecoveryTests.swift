@@ -1,0 +1,77 @@
+import RaftTypes
+import Testing
+
+@testable import ClusterAdmin
+@testable import kvctl
+
+@Suite("An interrupted recovery")
+struct StagedRecoveryTests {
+  typealias NodeDirectory = StagedRecovery.Directory
+
+  static let old = RecoveryFixtures.cluster
+  static let next = ClusterID(old.number, epoch: old.epoch + 1)
+
+  static func decision(_ ids: [UInt64], _ hash: UInt64 = 1) -> SnapshotDescriptor {
+    SnapshotDescriptor(
+      position: RecoveryFixtures.position(1, 5), logTime: .zero,
+      membership: RecoveryFixtures.membership(ids), cluster: next, stateHash: hash)
+  }
+
+  static func directory(
+    _ node: UInt64, _ cluster: ClusterID?, _ prepared: SnapshotDescriptor? = nil
+  ) -> NodeDirectory {
+    NodeDirectory(directory: "n\(node)", node: NodeID(node), cluster: cluster, prepared: prepared)
+  }
+
+  @Test("starts over if nothing is staged")
+  func fresh() throws {
+    #expect(
+      try StagedRecovery.decide([Self.directory(1, Self.old), Self.directory(2, Self.old)])
+        == .restart)
+  }
+
+  @Test("starts over if one survivor has nothing staged")
+  func unprepared() throws {
+    let decision = Self.decision([1, 2])
+    let directories = [Self.directory(1, Self.old, decision), Self.directory(2, Self.old)]
+    #expect(try StagedRecovery.decide(directories) == .restart)
+  }
+
+  @Test("is completed once all survivors are staged")
+  func prepared() throws {
+    let decision = Self.decision([1, 2])
+    let whole = Self.directory(1, Self.old, decision)
+    for second in [
+      Self.directory(2, Self.old, decision), Self.directory(2, nil, decision),
+    ] {
+      #expect(try StagedRecovery.decide([whole, second]) == .finish(["n1", "n2"]))
+    }
+    #expect(try StagedRecovery.decide([whole, Self.directory(2, Self.next)]) == .finish(["n1"]))
+    let half = [Self.directory(1, nil, decision)]
+    #expect(try StagedRecovery.decide(half) == .finish(["n1"]), "the other may be done and running")
+  }
+
+  @Test("cannot be decided from one of two staged survivors")
+  func oneOfTwo() {
+    let failure = #expect(throws: CommandFailure.self) {
+      try StagedRecovery.decide([Self.directory(1, Self.old, Self.decision([1, 2]))])
+    }
+    #expect(failure?.message.contains("for nodes 1, 2") == true)
+  }
+
+  @Test("directories of two recoveries, or of old and new without a decision, are refused")
+  func contradictions() {
+    #expect(throws: CommandFailure.self) {
+      try StagedRecovery.decide([
+        Self.directory(1, Self.old, Self.decision([1, 2], 1)),
+        Self.directory(2, Self.old, Self.decision([1, 2], 2)),
+      ])
+    }
+    let failure = #expect(throws: CommandFailure.self) {
+      try StagedRecovery.decide([
+        Self.directory(1, nil, Self.decision([1, 2])), Self.directory(2, Self.old),
+      ])
+    }
+    #expect(failure?.message.contains("move the others aside") == true)
+  }
+}
